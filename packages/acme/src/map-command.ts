@@ -27,7 +27,7 @@ import { definedOnly, orElse } from "@acme/runtime/values";
 import { importModule } from "@acme/serialize";
 import { FunctionEditedError, MapUsageError } from "./errors.js";
 import { extractRequests, resumedRequests } from "./input-requests.js";
-import { readInputs } from "./map-inputs.js";
+import { inputFiles, readInputs } from "./map-inputs.js";
 import type { ClusterFlags, MapFlags, ResumeFlags } from "./map-options.js";
 import { parseShape, splitWords } from "./map-words.js";
 import { resultToJsonLine } from "./memory-output.js";
@@ -92,6 +92,7 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     ...perCall,
     output: flags.pack ? "packed" : flags.output,
     inputWarnings,
+    inputFiles: inputFiles(flags.inputs),
     // Set this for an existing cluster too, so that acme's workers run the calls instead of Dask workers.
     python: isPython ? (flags.python ?? true) : undefined,
     // For a program, these options have already been passed to `command()`.

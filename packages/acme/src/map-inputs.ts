@@ -2,7 +2,9 @@
 // several of them are combined. The types of single values are decided in input-values.ts.
 
 import { existsSync } from "node:fs";
+import { resolve } from "node:path";
 import { each, grid, range, shared } from "@acme/client";
+import { statNow } from "@acme/runtime/files";
 import { pluralize, shortenMiddle } from "@acme/runtime/text";
 import { asFloat, isWholeFloat } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";
@@ -80,6 +82,20 @@ export function countNamedArguments(inputFlags: readonly InputFlag[]): number {
   const hasNames = inputs.some(({ name }) => name !== undefined);
   const endsWithRow = inputs.findLast(({ name }) => name === undefined)?.isRows === true;
   return Number(hasNames) + Number(endsWithRow);
+}
+
+/** Returns the tables and lists from which inputs are read, as absolute paths. */
+export function inputFiles(inputFlags: readonly InputFlag[]): string[] {
+  return inputFlags.flatMap(({ text, isShared, morePatterns }) => {
+    const value = splitNameAndValue(text, isShared, morePatterns !== undefined)[1].trim();
+    if (morePatterns !== undefined || !(value.startsWith("@") || (!isShared && isRowSource(value))))
+      return [];
+    // A fragment selects a sheet or the rows of a file. A pipe, as from `<(…)`, cannot be read again.
+    const names = [value.replace(/^@/, ""), value.replace(/^@|#[^#]*$/g, "")].map((name) =>
+      resolve(name),
+    );
+    return names.find((path) => !/^\/(?:dev|proc)\//.test(path) && statNow(path)?.isFile()) ?? [];
+  });
 }
 
 /** Splits `name=value`, unless the whole text names an existing file, such as `rate=1.nii`. */

@@ -24,7 +24,7 @@ type Parser = (text: string, previous?: readonly string[]) => unknown;
 
 const parsers: Readonly<Record<NonNullable<MapOption["parse"]>, Parser>> = {
   count: parseCount,
-  counts: parseCountList,
+  calls: (text) => (text === "doubtful" ? text : parseCountList(text)),
   seconds: parseSeconds,
   names: (text) => text.split(",").map((name) => name.trim()),
   repeatable: (text, previous = []) => [...previous, text],

@@ -62,7 +62,9 @@ export class StaleOutputError extends AcmeError {
 
   /** @param reason - what has changed */
   constructor(paths: readonly string[], reason: string) {
-    const shown = paths.slice(0, callLimits.pathsShown).join(", ") + (paths.length > callLimits.pathsShown ? " and others" : "");
+    const shown =
+      paths.slice(0, callLimits.pathsShown).join(", ") +
+      (paths.length > callLimits.pathsShown ? " and others" : "");
     super(
       (spell) =>
         `the call has used ${shown}, which an earlier attempt made before this change: ${reason}. Delete ` +

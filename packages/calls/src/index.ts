@@ -66,15 +66,15 @@ export { type CallJob, returnResults, type SentCalls } from "./map/make-calls.js
 export type { WatchRules } from "./map/session-watch.js";
 export { type FolderSign, type FolderView, viewFolder, writeResults } from "./map/write-results.js";
 export { currentValue, machineId } from "./observe/current-state.js";
+export { observeExecutor } from "./observe/node-hooks.js";
 export { observationOff } from "./observe/observed-start.js";
+export { compilePortableLibrary, observerLibrary } from "./observe/observer-library.js";
 export { findProgram, softwareVersion } from "./observe/software.js";
 export { UserFiles } from "./observe/user-files.js";
 export { isSecret, isUsersVariable, variableState } from "./observe/variables.js";
-export { observeExecutor } from "./observe/node-hooks.js";
 export { callAttachedPython } from "./python/attached-python.js";
 export type { PythonResult } from "./python/python-result.js";
 export { callEnvironment, type PythonSpec, type SpareSpec } from "./python/python-spec.js";
 export { callPython, renewPython, startPython } from "./python/run-python.js";
 export { seed31Of, seedOf } from "./seeds.js";
 export { getTaskContext, programContext, type TaskContext } from "./task-context.js";
-export { compilePortableLibrary, observerLibrary } from "./observe/observer-library.js";

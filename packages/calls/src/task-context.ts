@@ -139,9 +139,13 @@ export interface ObservedFiles {
   readonly isImport: boolean;
   readonly records: CallRecords;
   /** For each `lru_cache` that holds file contents, its hits and the files opened since the last answer. */
-  readonly caches?: readonly { readonly id: number; readonly hits: number; readonly paths: readonly string[] }[] | undefined;
+  readonly caches?:
+    | readonly { readonly id: number; readonly hits: number; readonly paths: readonly string[] }[]
+    | undefined;
   /** The modules outside installed packages that were imported. Those from stored copies have no hash here. */
   readonly modules: readonly (readonly [path: string, sha256?: string | undefined])[];
+  /** With an import, the version of Python. */
+  readonly version?: string | undefined;
   /** True if the call is known not to have changed any file. */
   readonly wroteNothing: boolean;
   /** With an import, what the process has used for earlier maps without a run folder. */

@@ -2,7 +2,7 @@
 // schedulers or workers.
 
 export type { BatchScript } from "@acme/calls";
-export { CallTimeoutError } from "@acme/calls";
+export { CallTimeoutError, variableState } from "@acme/calls";
 export {
   LocalCluster,
   type LocalClusterOptions,
@@ -65,7 +65,7 @@ export {
   programLimits,
   tinyglobby,
 } from "./command/index.js";
-export { variableHash } from "./command/program-calls.js";
+export {} from "./command/program-calls.js";
 export type { ClientLogEntry, FutureStatus } from "./core/index.js";
 export {
   type ComputeCallsOptions,
@@ -137,6 +137,7 @@ export {
   type CallOutcome,
   type CallResult,
   type CallValues,
+  type ChangedCalls,
   type CleanupOptions,
   type CleanupReport,
   ClosedRunError,
@@ -153,6 +154,7 @@ export {
   type DetachedStatus,
   type DetachOptions,
   DiskFullError,
+  DoubtfulResultsError,
   DryRunDeclinedError,
   type DryRunReport,
   debugCall,
@@ -226,6 +228,7 @@ export {
   SerializedFileError,
   Shared,
   type StackedResults,
+  StaleOutputError,
   scriptCalls,
   shared,
   storedFunctionIn,
@@ -258,7 +261,8 @@ export {
 export { namesColumn, usesColumn } from "./parallel-map/inputs/used-columns.js";
 export { readBatchScript } from "./parallel-map/rerun/batch-script-files.js";
 export type { ScriptText } from "./parallel-map/rerun/mentioned-files.js";
-export { whyScriptIsUnobserved } from "./parallel-map/rerun/observation.js";
+export { doubtAdvice } from "./parallel-map/rerun/refusal.js";
+export { scriptVariables } from "./parallel-map/rerun/script-variables.js";
 export type { WaitingSubmission } from "./parallel-map/status/waiting-submissions.js";
 export type {
   CallNeeds,

@@ -277,6 +277,7 @@ class Reports:
         if self._is_first:
             self._is_first = False
             report.update(project=self._observer.places.project, hasLibrary=self._library.is_loaded)
+            report["version"] = sys.version.split()[0]
         if self._imports.mismatches:
             report["mismatches"], self._imports.mismatches = self._imports.mismatches, []
         if caches := self._observer.caches.take():

@@ -1,11 +1,30 @@
 // The entry point for workers, which store results and record the files that calls use. It omits the code
 // for reading run folders.
 
-export { type Dependency, isFileDependency, isRead, isValueDependency, keyOf, type ValueKind } from "./core/dependency.js";
+export {
+  type Dependency,
+  isFileDependency,
+  isRead,
+  isValueDependency,
+  keyOf,
+  type ValueKind,
+} from "./core/dependency.js";
 export { isFigure, isLog } from "./core/file-names.js";
-export { absentFile, type FileStamp, hasSameSizeAndTime, isAbsent, isUntouched } from "./core/file-versions.js";
+export {
+  absentFile,
+  type FileStamp,
+  hasSameSizeAndTime,
+  isAbsent,
+  isUntouched,
+} from "./core/file-versions.js";
 export { escapeGlob, expandGlob } from "./core/globs.js";
-export type { AttemptLine, ObservationGap, ObservedLine, Output, StaleOutput } from "./core/observed-lines.js";
+export type {
+  AttemptLine,
+  ObservationGap,
+  ObservedLine,
+  Output,
+  StaleOutput,
+} from "./core/observed-lines.js";
 export { ResultValueError } from "./errors.js";
 export { stampFrom, stampOf, statOf, visibleNames } from "./files/file-stamp.js";
 export type { ArrayHolder } from "./files/held-parts.js";

@@ -50,6 +50,7 @@ NAMES: dict[str, str] = {
     "observe": "observe",
     "redo": "redo",
     "accept_new_code": "acceptNewCode",
+    "accept_changes": "acceptChanges",
     "attributes": "attributes",
     "cleanup_threshold_days": "cleanupThresholdDays",
     "fsync": "fsync",
@@ -68,6 +69,7 @@ RESUME: list[str] = [
     "update",
     "redo",
     "accept_new_code",
+    "accept_changes",
 ]
 PER_CALL: list[str] = [
     "cpus_per_call",

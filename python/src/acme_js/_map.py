@@ -437,7 +437,7 @@ def _initializer(options: dict[str, Any]) -> tuple[Any, tuple[Any, ...]]:
 def _chosen(variables: list[dict[str, str]], redo: Any) -> Sequence[int]:
     """The positions of the calls whose numbers are in ``redo``, or of all calls."""
     positions = {int(one["ACME_TASK_ID"]): at for at, one in enumerate(variables)}
-    if redo is not None and not hasattr(redo, "__iter__"):
+    if isinstance(redo, str) or (redo is not None and not hasattr(redo, "__iter__")):
         raise TypeError(f"redo is {redo!r}: give a list of the calls' numbers")
     try:
         return range(len(variables)) if redo is None else [positions[one] for one in redo]

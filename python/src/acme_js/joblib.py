@@ -42,7 +42,7 @@ N_JOBS_FILE = "n_jobs.json"
 
 #: These options would change what ``Parallel`` returns, or concern a single map.
 _NOT_OPTIONS = """n_inputs write_worker_results cleanup_threshold_days result_shape result_dtype
-    result_dims units dryrun setup_interactive stop_client redo""".split()
+    result_dims units dryrun setup_interactive stop_client""".split()
 _OPTIONS = (OF_ACME | OURS).difference(_NOT_OPTIONS)
 
 
@@ -62,7 +62,8 @@ class AcmeBackend(ParallelBackendBase):
     """The backend that joblib creates for each ``parallel_config(backend="acme", ...)`` block.
 
     The block's keywords are options of :class:`acme_js.ParallelMap`, except those that would change
-    what ``Parallel`` returns or that concern a single map, such as ``result_shape`` and ``redo``.
+    what ``Parallel`` returns or that concern a single map, such as ``result_shape``. ``redo``
+    can only be ``"doubtful"``.
     """
 
     supports_retrieve_callback = True
@@ -70,6 +71,8 @@ class AcmeBackend(ParallelBackendBase):
     def __init__(self, nesting_level: int | None = None, **options: Any) -> None:
         super().__init__(nesting_level=nesting_level)
         refuse_unknown(options, _OPTIONS, "the backend acme")
+        if options.get("redo") not in (None, "doubtful"):
+            raise TypeError('the backend acme takes only redo="doubtful": its maps number calls anew')
         for name in filter(lambda one: callable(options.get(one)), PER_CALL):
             raise TypeError(f"{name} is a function: the backend acme takes one value for all calls")
         self._options = dict(checked(options))

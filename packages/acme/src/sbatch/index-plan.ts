@@ -63,21 +63,3 @@ export function rejectRedoOutsideRange(
       `leaves out: add it to --array${call ? `, or give --redo ${call.id} for index ${call.index}` : ""}`,
   );
 }
-
-/**
- * Returns the outdated results that stop a repeat without `--update`. Those that an earlier update has already
- * invalidated do not, since nothing is lost by computing them.
- *
- * @param done - the calls whose results are valid so far
- */
-export function blockingChanges(
-  { outdated }: UpdatePlan,
-  done: ReadonlySet<number>,
-  redo: readonly number[] = [],
-): UpdatePlan["outdated"] {
-  const toRedo = new Set(redo);
-  const blocks = (id: number) => done.has(id) && !toRedo.has(id);
-  return outdated
-    .map(({ reason, calls }) => ({ reason, calls: calls.filter(blocks) }))
-    .filter(({ calls }) => calls.length > 0);
-}

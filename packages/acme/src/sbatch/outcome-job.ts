@@ -218,12 +218,18 @@ async function awaitSettledOutcome(folder: string, id: string) {
 }
 
 async function outdatedReason(folder: string, hasUpdated: boolean): Promise<string | undefined> {
-  const { outdated } = await (await ParallelMap.open(folder)).plan({
-    resume: { needsOutputs: true },
+  const {
+    outdated,
+    blocking = [],
+    doubtful,
+  } = await (await ParallelMap.open(folder)).plan({
+    resume: { isRepeat: true },
   });
   // Results that another update has invalidated belong to indices that `--only` has left out.
   const done = await (await storedShellRun(folder, undefined))?.doneCalls();
-  const first = outdated.find(({ calls }) => hasUpdated || calls.some((id) => done?.has(id)));
+  const first = [...blocking, ...doubtful, ...outdated].find(
+    ({ calls }) => hasUpdated || calls.some((id) => done?.has(id)),
+  );
   return first?.reason;
 }
 

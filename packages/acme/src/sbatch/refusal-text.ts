@@ -1,5 +1,5 @@
 // Explains why `acme sbatch` refuses to repeat a run with outdated results, with the advice that fits the change.
-import type { UpdatePlan } from "@acme/client";
+import { doubtAdvice, type UpdatePlan } from "@acme/client";
 import { indicesName } from "@acme/runtime/text";
 import { sbatchLimits } from "../limits.js";
 import type { IndexState } from "./index-plan.js";
@@ -15,14 +15,33 @@ export function onlyGrownLists(
     : [];
 }
 
+type IndexIds = readonly Pick<IndexState, "id" | "index">[];
+
+function indicesOf(changes: UpdatePlan["outdated"], states: IndexIds): string {
+  const ids = new Set(changes.flatMap(({ calls }) => calls));
+  return indicesName(states.flatMap(({ id, index }) => (ids.has(id) ? index : [])));
+}
+
+/** @param gaps - why some of the results were not fully observed */
+export function doubtText(
+  doubtful: UpdatePlan["doubtful"],
+  states: IndexIds,
+  gaps: readonly string[],
+): string {
+  const reasons = doubtful.slice(0, sbatchLimits.maxListedReasons).map(({ reason }) => reason);
+  return (
+    `nothing was submitted, because the results of ${indicesOf(doubtful, states)} may be outdated: ` +
+    `${reasons.join("; ")}. ${doubtAdvice({ options: { advice: "sbatch" } }, gaps)}`
+  );
+}
+
 /** @param blockingChanges - the outdated results that the command does not ask to compute again */
 export function refusalText(
   blockingChanges: UpdatePlan["outdated"],
-  states: readonly Pick<IndexState, "id" | "index">[],
+  states: IndexIds,
   grownLists: readonly string[],
 ): string {
-  const ids = new Set(blockingChanges.flatMap(({ calls }) => calls));
-  const indices = indicesName(states.flatMap(({ id, index }) => (ids.has(id) ? index : [])));
+  const indices = indicesOf(blockingChanges, states);
   const prefix = "Before the script's name, add";
   if (grownLists.length > 0) {
     return (
@@ -36,18 +55,17 @@ export function refusalText(
     `${reasons.slice(0, sbatchLimits.maxListedReasons).join("; ")}.`;
   if (reasons.every((reason) => reason.startsWith("the variable "))) {
     return (
-      `${head} ${prefix} --update to compute them again, another --output-dir to keep both, or --accept-new-code ` +
+      `${head} ${prefix} --update to compute them again, another --output-dir to keep both, or --accept-changes ` +
       "if the value makes no difference"
     );
   }
   return (
     `${head} ${prefix} --update to compute them again. If every index still means the same (not so after an ` +
-    "inserted line), keep them: with --accept-new-code after an edit of a script or list, or --ignore PATTERN " +
-    "for files of a glob or folder"
+    "inserted line), keep them with --accept-changes"
   );
 }
 
 /** For a command that waits for the run, whose running calls may themselves have caused the changes. */
 export const deferredRefusalText = (reasons: readonly string[]): string =>
   `${reasons.slice(0, sbatchLimits.maxListedReasons).join("; ")}. Unless the running indices have done that, ` +
-  "this command will be refused when they end: repeat it with --update, --accept-new-code or --ignore PATTERN";
+  "this command will be refused when they end: repeat it with --update or --accept-changes";

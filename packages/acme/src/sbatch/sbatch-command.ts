@@ -22,7 +22,6 @@ import { definedOnly } from "@acme/runtime/values";
 import { MapUsageError, ScriptChangedError } from "../errors.js";
 import { optionsFromFlags } from "../option-flags.js";
 import {
-  blockingChanges,
   type IndexState,
   indexStates,
   mergeIndices,
@@ -38,7 +37,7 @@ import {
   type SubmittedWork,
   submitOutcomeJob,
 } from "./outcome-job.js";
-import { deferredRefusalText, onlyGrownLists, refusalText } from "./refusal-text.js";
+import { deferredRefusalText, doubtText, onlyGrownLists, refusalText } from "./refusal-text.js";
 import { hasSeveralClusters, localOptions, slurmOptions } from "./resources.js";
 import { shortestName } from "./run-folders.js";
 import {
@@ -54,7 +53,6 @@ import {
 } from "./sbatch-messages.js";
 import { type SbatchFlags, splitArguments } from "./sbatch-words.js";
 import { jobPerCallReason } from "./script-habits.js";
-import { variableNotes } from "./script-variables.js";
 import { defaultFolder, describeScript, type Submission } from "./submission.js";
 
 /** The first word after `acme sbatch` when a stored command runs. The command is on standard input. */
@@ -111,9 +109,6 @@ class SbatchCommand {
   readonly #folder: string;
   readonly #name: string;
   readonly #jobPerCallReason: string | undefined;
-  /** Notes that are appended to the first line, which keeps the number of lines small. */
-  readonly #notes: string[] = [];
-  #hasVariableWarning = false;
 
   constructor(commandLine: CommandLine) {
     const script = commandLine.waited && Buffer.from(commandLine.waited.script, "base64");
@@ -137,18 +132,10 @@ class SbatchCommand {
       arrayId: storedRun?.script?.arrayId ?? randomInt(1e8, 1e9),
       isJobPerCall: this.#jobPerCallReason !== undefined || submission.array === undefined,
       mayGetMoreTime: flags.maxWalltime !== undefined,
-      earlier: storedRun?.script && {
-        script: storedRun.script,
-        choice: await updateChoice(flags, storedRun),
-      },
+      earlier: storedRun?.script,
     });
-    for (const text of variableNotes(script, storedRun?.script)) {
-      if (text.startsWith("WARNING")) this.#hasVariableWarning = true;
-      if (text.startsWith("WARNING") || flags.dryRun) print(text);
-      else this.#notes.push(text);
-    }
     const options = toDetachOptions(submission, flags, this.#folder);
-    const warnings = storedRun === undefined ? firstRunWarnings(submission, options) : [];
+    const warnings = storedRun === undefined ? firstRunWarnings(submission) : [];
     for (const text of [...warnings, ...thenWarning(flags.then)]) print(`WARNING: ${text}`);
     const mustWaitForRun =
       storedRun !== undefined &&
@@ -187,39 +174,40 @@ class SbatchCommand {
   async #plan(
     script: BatchScript,
     options: DetachOptions,
-    {
-      stored,
-      isOnly,
-      redo,
-    }: { stored: StoredRun; isOnly: boolean; redo?: readonly number[] | undefined },
+    { stored, isOnly, redo }: { stored: StoredRun; isOnly: boolean; redo?: SbatchFlags["redo"] },
   ) {
-    const { acceptNewCode, update } = this.#flags;
+    const { acceptNewCode, acceptChanges, update } = this.#flags;
     const { indices, pmap } = await this.#createMap(script, stored);
-    const needsOutputs = this.#submission.directives.has("parsable");
-    const resume = { acceptNewCode, isRepeat: !update, redo, needsOutputs };
+    const isWaiting =
+      this.#submission.directives.has("dependency") || this.#commandLine.waited !== undefined;
+    const resume = {
+      acceptNewCode,
+      acceptChanges,
+      isRepeat: !update,
+      redo,
+      isUnattended: update && isWaiting,
+    };
     const plan = stored && (await pmap.plan({ ...options, resume }));
     const states = indexStates(indices, plan, { own: requestedIndices(this.#submission), isOnly });
-    if (isOnly) rejectRedoOutsideRange(states, redo ?? []);
+    if (isOnly && typeof redo === "object") rejectRedoOutsideRange(states, redo);
     return { pmap, resume, plan, states };
   }
 
-  /** Returns the error for outdated results about which the user has not decided, if there are any. */
-  async #findRefusal(
-    storedRun: StoredRun,
-    plan: UpdatePlan | undefined,
-    states: readonly IndexState[],
-  ) {
-    if (storedRun === undefined || plan === undefined || this.#flags.update) return undefined;
-    const blocking = blockingChanges(plan, await storedRun.doneCalls(), this.#flags.redo);
-    if (blocking.length === 0) return undefined;
-    const reasons = blocking.map(({ reason }) => reason);
-    const lists = onlyGrownLists(blocking, plan.grown);
-    const error = new ScriptChangedError(
-      this.#folder,
+  /** Returns the error for outdated or doubtful results about which the user has not decided, if there are any. */
+  #findRefusal(plan: UpdatePlan | undefined, states: readonly IndexState[]) {
+    const { blocking = [], doubtful = [], gaps = [], grown } = plan ?? {};
+    const reasons = [...blocking, ...doubtful].map(({ reason }) => reason);
+    if (reasons.length === 0) return undefined;
+    const lists = blocking.length === 0 ? [] : onlyGrownLists(blocking, grown);
+    const text =
+      blocking.length === 0
+        ? doubtText(doubtful, states, gaps)
+        : refusalText(blocking, states, lists);
+    return {
+      error: new ScriptChangedError(this.#folder, reasons, text),
       reasons,
-      refusalText(blocking, states, lists),
-    );
-    return { error, reasons, hasOnlyGrown: lists.length > 0 };
+      hasOnlyGrown: lists.length > 0,
+    };
   }
 
   #storedRun(): Promise<StoredRun> {
@@ -248,7 +236,7 @@ class SbatchCommand {
       await pmap.compute({ ...options, resume: { ...resume, isRepeat: false, plan: true } });
       return undefined;
     }
-    const refusal = await this.#findRefusal(storedRun, plan, states);
+    const refusal = this.#findRefusal(plan, states);
     if (refusal !== undefined) throw refusal.error;
     const isComplete = states.every(({ action }) => action !== "computed");
     const sendsMail = !local && !isComplete && !directives.has("parsable");
@@ -269,8 +257,7 @@ class SbatchCommand {
       update: update ? this.#toWaitingSubmission(true) : undefined,
     };
     if (keepsResults && directives.has("dependency")) {
-      for (const text of dependencyWarning(plan, directives.has("parsable")))
-        print(`WARNING: ${text}`);
+      for (const text of dependencyWarning(directives.has("parsable"))) print(`WARNING: ${text}`);
     }
     const [run, outcomeJob] = await this.#withOutcomeJob(work, (outcomeJob) =>
       pmap.detach({ ...detachOptions, script: { outcomeJob, only } }),
@@ -282,7 +269,7 @@ class SbatchCommand {
       jobPerCallReason,
       outcomeJob,
     };
-    if (isComplete) this.#print(upToDateText(summary, this.#submission, this.#hasVariableWarning));
+    if (isComplete) this.#print(upToDateText(summary, this.#submission));
     else await this.#printSubmitted(submittedText(summary));
     const mail = run.job && beginMailCommand(directives, jobName, run.job);
     if (mail) {
@@ -303,10 +290,15 @@ class SbatchCommand {
     options: DetachOptions,
     storedRun: NonNullable<StoredRun>,
   ): Promise<ActiveSubmission> {
-    const { update, redo, acceptNewCode } = this.#flags;
-    if (script.identity !== storedRun.script?.identity && !update && !acceptNewCode) {
+    const { update, redo, acceptNewCode, acceptChanges } = this.#flags;
+    if (
+      script.identity !== storedRun.script?.identity &&
+      !update &&
+      !acceptNewCode &&
+      !acceptChanges
+    ) {
       throw new MapUsageError(
-        `the run in ${this.#folder} has not ended, and has another script, range or variables. Give ` +
+        `the run in ${this.#folder} has not ended, and has another script or range. Give ` +
           "--accept-new-code or --update to submit this after it, or another --output-dir",
       );
     }
@@ -322,7 +314,7 @@ class SbatchCommand {
       isOnly: true,
       redo,
     });
-    const refusal = await this.#findRefusal(storedRun, plan, states);
+    const refusal = this.#findRefusal(plan, states);
     // Other changes may be the output of running calls, so they are judged when the run has ended.
     if (refusal?.hasOnlyGrown) throw refusal.error;
     if (refusal !== undefined) print(`WARNING: ${deferredRefusalText(refusal.reasons)}`);
@@ -394,16 +386,9 @@ class SbatchCommand {
     return shortestName(this.#folder, this.#submission.path);
   }
 
-  #print(first: string, ...others: readonly string[]): void {
-    if (this.#submission.directives.has("quiet")) return;
-    for (const line of [[first, ...this.#notes.splice(0)].join("; "), ...others]) print(line);
+  #print(...lines: readonly string[]): void {
+    if (!this.#submission.directives.has("quiet")) for (const line of lines) print(line);
   }
-}
-
-/** A run without results is always updated, since it has nothing to lose. */
-async function updateChoice(flags: SbatchFlags, storedRun: { hasResults(): Promise<boolean> }) {
-  if (flags.acceptNewCode) return "accept";
-  return flags.update || !(await storedRun.hasResults()) ? "update" : undefined;
 }
 
 function toDetachOptions(

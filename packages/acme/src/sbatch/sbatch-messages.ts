@@ -1,12 +1,7 @@
 // Formats what `acme sbatch` prints. Besides warnings, a submission has at most three lines.
 import { existsSync } from "node:fs";
 import { relative } from "node:path";
-import {
-  type BatchScript,
-  type DetachOptions,
-  type UpdatePlan,
-  whyScriptIsUnobserved,
-} from "@acme/client";
+import type { BatchScript, DetachOptions, UpdatePlan } from "@acme/client";
 import { commandText } from "@acme/runtime";
 import { indicesName, pluralize, shellQuote, spellingFor } from "@acme/runtime/text";
 import { sbatchLimits } from "../limits.js";
@@ -46,19 +41,12 @@ export interface SubmissionSummary {
   readonly outcomeJob: string | undefined;
 }
 
-const unobservedNotes = (plan: UpdatePlan | undefined): string[] =>
-  (plan?.kept ? plan.notWatched : []).flatMap((text) =>
-    text.includes("not observed") ? `not checked: ${text}` : [],
-  );
-
 /** For a submission with `--dependency` that keeps results, whose inputs the earlier job may still change. */
-export function dependencyWarning(plan: UpdatePlan | undefined, isParsable: boolean): string[] {
-  const head = "results are kept even if the job of --dependency changes their inputs";
-  if (!isParsable)
-    return [`${head}: repeat this after that job, or give --parsable, whose job checks them`];
-  if (unobservedNotes(plan).length === 0) return [];
+export function dependencyWarning(isParsable: boolean): string[] {
+  if (isParsable) return [];
   return [
-    `${head} that acme cannot observe: declare those with --needs, or give a new --output-dir`,
+    "results are kept even if the job of --dependency changes their inputs: repeat this after that job, or " +
+      "give --parsable, whose job checks them",
   ];
 }
 
@@ -89,29 +77,21 @@ export function submittedText(summary: SubmissionSummary): string {
     ...(jobPerCallReason === undefined
       ? []
       : [`each gets a job of its own, because ${jobPerCallReason}`]),
-    ...unobservedNotes(plan),
   ].join("; ");
 }
 
-/** @param hasVariableWarning - whether a warning has said that the results may lack a variable */
 export function upToDateText(
-  { name, plan, states }: SubmissionSummary,
+  { name, states }: SubmissionSummary,
   { array, dependsOnRange }: Submission,
-  hasVariableWarning: boolean,
 ): string {
   const kept = withAction(states, "kept");
   const { id, index } = kept.find(({ isInRange }) => isInRange) as IndexState;
   const only = array === undefined || dependsOnRange ? "" : `--only --array=${index} `;
   const verb = kept.length === 1 ? "has" : "have";
-  const mayBeOutdated = hasVariableWarning || (plan?.warnings.length ?? 0) > 0;
   return [
-    `nothing was submitted: ${formatIndices(kept)} of ${name} ${verb} ` +
-      (mayBeOutdated
-        ? "results, but they may be outdated (see the warning)"
-        : "succeeded before (outputs are checked only with --makes)"),
+    `nothing was submitted: ${formatIndices(kept)} of ${name} ${verb} succeeded before`,
     ...earlierIndicesNotes(states),
-    ...(mayBeOutdated ? [] : [`to compute index ${index} again, add ${only}--redo ${id}`]),
-    ...unobservedNotes(plan),
+    `to compute index ${index} again, add ${only}--redo ${id}`,
   ].join("; ");
 }
 
@@ -123,23 +103,13 @@ export function unfinishedText(unfinishedStates: readonly IndexState[], run: str
   return `${outcomeText}; see ${runCommandText("results", run)}`;
 }
 
-export function firstRunWarnings(
-  { text, code, directives, args, files }: Submission,
-  options: DetachOptions,
-): string[] {
+export function firstRunWarnings({ text, code, directives, args }: Submission): string[] {
   const misplaced = args.filter((arg) =>
     createOptionParser().options.some(({ long }) => long === arg),
   );
   const warnings = misplaced.map(
     (arg) => `${arg} goes to the script: acme's options belong before its name`,
   );
-  const unobservedReason = files.unresolved.length > 0 && whyScriptIsUnobserved(code, options);
-  if (unobservedReason) {
-    warnings.push(
-      `${unobservedReason}, so paths that the script computes may not be watched ` +
-        `(${files.unresolved.slice(0, 3).join(", ")}): if they are inputs that may change, declare them with --needs`,
-    );
-  }
   warnings.push(...jobUsageWarnings(code, directives));
   const maskingCommand = findMaskingCommand(text);
   if (maskingCommand !== undefined) {

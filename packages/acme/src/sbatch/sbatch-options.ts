@@ -24,7 +24,7 @@ cancels the run.`;
 /** Returns a command that has only our own options. */
 export function createOptionParser(): Command {
   const { local, maxMem, maxWalltime, retries, onError, thenCommand } = mapOptions;
-  const { update, redo, acceptNewCode, needs, makes, ignore, observe } = mapOptions;
+  const { update, redo, acceptNewCode, acceptChanges, needs, makes, ignore, observe } = mapOptions;
   const command = new Command("sbatch")
     .description("run an unchanged SLURM array script as a map")
     .usage("[options] <script> [arguments...]")
@@ -37,7 +37,7 @@ export function createOptionParser(): Command {
     .option("--dry-run", "show the translation and what would be computed, without submitting")
     .option("--job-per-call", "give each call its own job, for programs that use the job's id");
   addFlags(command, [local, maxMem, maxWalltime, retries, onError, thenCommand]);
-  addFlags(command, [update, redo, acceptNewCode, needs, makes, ignore, observe]);
+  addFlags(command, [update, redo, acceptNewCode, acceptChanges, needs, makes, ignore, observe]);
   return command.addHelpText("after", help).exitOverride();
 }
 

@@ -16,7 +16,8 @@ export interface SbatchFlags
   readonly jobPerCall?: boolean;
   readonly update?: boolean;
   readonly acceptNewCode?: boolean;
-  readonly redo?: readonly number[];
+  readonly acceptChanges?: boolean;
+  readonly redo?: readonly number[] | "doubtful";
   readonly then?: string;
 }
 

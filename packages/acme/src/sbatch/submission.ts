@@ -3,7 +3,14 @@ import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { basename, join, resolve } from "node:path";
-import { type BatchScript, mapLimits, readBatchScript, type ScriptText } from "@acme/client";
+import {
+  type BatchScript,
+  mapLimits,
+  readBatchScript,
+  type ScriptText,
+  scriptVariables,
+  variableState,
+} from "@acme/client";
 import { statNow } from "@acme/runtime/files";
 import { threadVariables } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
@@ -19,7 +26,6 @@ import {
 import { addEnvironmentOptions, type Directives, readHeader, setDirective } from "./directives.js";
 import { callSize, rejectUnsupportedDirectives } from "./resources.js";
 import { jobIdVariables, rejectArrayCommands, scratchVariablesIn } from "./script-habits.js";
-import { type EarlierSubmission, identityVariables, scriptVariables } from "./script-variables.js";
 
 export interface Submission {
   /** The script as it was typed, and its arguments. */
@@ -157,20 +163,22 @@ interface ScriptSettings {
   readonly isJobPerCall: boolean;
   /** Whether a call that reaches the end of its job is repeated in a longer one. */
   readonly mayGetMoreTime: boolean;
-  readonly earlier: EarlierSubmission | undefined;
+  /** The script of the run that this submission repeats. */
+  readonly earlier: BatchScript | undefined;
 }
 
 export function describeScript(submission: Submission, settings: ScriptSettings): BatchScript {
   const { code, directives, array, exports, files } = submission;
   const { arrayId, isJobPerCall, mayGetMoreTime } = settings;
   const { cpusPerNode, hasMemoryPerCpu, minutes = Number.POSITIVE_INFINITY } = callSize(directives);
-  const shellVariables = scriptVariables(submission.texts, exports, settings.earlier);
+  const names = scriptVariables(submission.texts, Object.keys(exports));
+  const formerVariables = variablesInIdentity(settings.earlier);
   const bytes = submission.bytes.toString("latin1");
   const input = directives.get("input");
   const identity = [
     readHeader(bytes, submission.path).body,
     exports,
-    identityVariables(shellVariables),
+    formerVariables,
     input,
     submission.dependsOnRange && array && rangeVariables(array),
     code.includes("SLURM_JOB_NAME") && submission.jobName,
@@ -183,7 +191,8 @@ export function describeScript(submission: Submission, settings: ScriptSettings)
     cpusPerNode,
     hasMemoryPerCpu,
     isJobPerCall,
-    ...shellVariables,
+    inherited: Object.fromEntries(names.map((name) => [name, variableState(name)])),
+    formerVariables,
     input,
     files,
     output: directives.get("output") ?? (array ? "slurm-%A_%a.out" : "slurm-%j.out"),
@@ -196,6 +205,12 @@ export function describeScript(submission: Submission, settings: ScriptSettings)
     warning: parseBatchSignal(directives.get("signal") ?? ""),
     mayRequeue: !directives.has("no-requeue"),
   };
+}
+
+function variablesInIdentity(earlier: BatchScript | undefined): Readonly<Record<string, string>> {
+  const { inherited = {}, lateVariables = {}, formerVariables } = earlier ?? {};
+  const entries = Object.entries(inherited).filter(([name]) => !Object.hasOwn(lateVariables, name));
+  return formerVariables ?? Object.fromEntries(entries);
 }
 
 function isAppendMode(directives: Directives): boolean | undefined {

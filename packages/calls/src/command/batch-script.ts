@@ -32,10 +32,6 @@ export interface ScriptFiles {
   readonly indexed: readonly Template[];
   /** Globs for the files that it visibly writes. They do not count among the files of folders and globs. */
   readonly written: readonly string[];
-  /** The arguments of its `mkdir`. Undefined in a run of an earlier release. */
-  readonly created?: readonly string[] | undefined;
-  /** Words that look like paths but are computed at run time, and so cannot be watched. */
-  readonly unresolved: readonly string[];
 }
 
 /** @internal What the batch system needs to know about the jobs of a batch script, besides its directives. */
@@ -68,14 +64,14 @@ export interface BatchScript extends ScriptJobShape {
   readonly jobIdVariables: readonly string[];
   /** The variables with a scratch folder that it reads. Outside of a job, each call gets its own folder. */
   readonly scratchVariables?: readonly string[];
-  /** Hashes of the values that the script takes from the submitting shell, by variable name. */
+  /** The states of the variables that the script takes from the submitting shell, by variable name. */
   readonly inherited: Readonly<Record<string, string>>;
   /**
-   * Those of `inherited` that were first recorded when the run already had results, and so are not part of
-   * `identity`. An "added" one was unset for those results; an "assumed" one is taken to make no difference.
-   * Undefined in runs of earlier releases.
+   * Earlier releases had `inherited` in `identity`, except for `lateVariables`. A run that one of them began
+   * keeps that part in `formerVariables`, so that its identity stays the same.
    */
-  readonly lateVariables?: Readonly<Record<string, "added" | "assumed">>;
+  readonly formerVariables?: Readonly<Record<string, string>>;
+  readonly lateVariables?: Readonly<Record<string, string>>;
   /** The `--time` of a call. Undefined if only SLURM limits it. */
   readonly timeLimitMs: number | undefined;
   /** `--signal=B:…`. SLURM would send it to the worker, so the worker sends it to the script instead. */

@@ -2,7 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import type { CallUsage } from "@acme/runs";
 import { onAbort } from "@acme/runtime";
 import { runningTask } from "@acme/runtime/task";
@@ -77,7 +77,8 @@ async function runToEnd(
   const output = new ProgramOutput(call, (chunk) => context.write?.(chunk));
   const guard = GroupGuard.acquire();
   const { folder, stdin } = call;
-  const observation = context.files && new ObservedStart({ ...command, folder }, context.files.preloads);
+  const observation =
+    context.files && new ObservedStart({ ...command, folder }, context.files.preloads);
   try {
     const env = Object.assign(command.env, observation?.variables, {
       ACME_GUARD: guard.begin(graceMs),
@@ -104,7 +105,11 @@ async function runToEnd(
   } finally {
     guard.release();
     output.close();
-    if (observation) context.files?.observeProgram(observation.close(), script?.logPaths ?? [call.log ?? []].flat());
+    if (observation)
+      context.files?.observeProgram(
+        observation.close(),
+        script?.logPaths ?? [call.log ?? []].flat(),
+      );
   }
 }
 
@@ -145,7 +150,14 @@ export async function resolveCommand(
   const { program, args, env, spec } = call;
   const { ranks, script } = spec;
   if (script) return prepareScript(script, args, env);
-  if (ranks === undefined) return { program, args, env: Object.assign(copyEnvironment(), env) };
+  if (ranks === undefined) {
+    // Whether a step can be observed depends on its arguments, which the library sees only in an `exec`.
+    const isStep = basename(program) === "srun" && process.env.SLURM_JOB_ID !== undefined;
+    const command = isStep
+      ? { program: "/usr/bin/env", args: [program, ...args] }
+      : { program, args };
+    return { ...command, env: Object.assign(copyEnvironment(), env) };
+  }
   const { currentLauncher, prepareLaunch } = await import("@acme/mpi/launch");
   // A command that starts with a launcher must not be launched again.
   const isLauncher = /(?:^|\/)(?:mpirun|mpiexec|srun)(?:\.\w+)?$/.test(program);

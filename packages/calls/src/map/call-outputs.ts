@@ -8,7 +8,7 @@ import {
   rerunLimits,
   type StaleOutput,
 } from "@acme/runs/write";
-import { filesOf, type FilePattern } from "../command/declared-files.js";
+import { type FilePattern, filesOf } from "../command/declared-files.js";
 import { type FileActivity, outputOf } from "../observe/file-activity.js";
 import { filesNamedBy } from "./call-paths.js";
 
@@ -27,12 +27,16 @@ export interface CallEnd {
  * otherwise those that the call has used or returned. Libraries test the path of a figure before they save it.
  */
 export function essentialOutputs(outputs: readonly Output[], end: CallEnd): Dependency[] {
-  const made = outputs.filter(([path, how]) => how === "made" && !isLog(path) && !end.isTemporary(path));
+  const made = outputs.filter(
+    ([path, how]) => how === "made" && !isLog(path) && !end.isTemporary(path),
+  );
   if (made.length === 0) return [];
   const { value, lookedAt } = end;
   const isReturned = value === undefined ? () => true : returnedPaths(value, end.cwd);
   return made.flatMap(([path, , stamp]): Dependency[] =>
-    stamp && (isReturned(path) || (lookedAt.has(path) && !isFigure(path))) ? [["output", path, stamp]] : [],
+    stamp && (isReturned(path) || (lookedAt.has(path) && !isFigure(path)))
+      ? [["output", path, stamp]]
+      : [],
   );
 }
 
@@ -40,7 +44,11 @@ export function essentialOutputs(outputs: readonly Output[], end: CallEnd): Depe
 function returnedPaths(value: unknown, cwd: string): (path: string) => boolean {
   if (value instanceof Uint8Array) {
     // The pickle of a `Path` has each part of it as a string.
-    const pickle = Buffer.from(value.buffer, value.byteOffset, Math.min(value.length, rerunLimits.hashedObservedBytes));
+    const pickle = Buffer.from(
+      value.buffer,
+      value.byteOffset,
+      Math.min(value.length, rerunLimits.hashedObservedBytes),
+    );
     return (path) => pickle.includes(basename(path));
   }
   const paths = filesNamedBy(value, cwd, (path) => path !== resolve(cwd));

@@ -39,7 +39,9 @@ export class TaskWatch {
   constructor(rules: WatchRules, { isJavaScript }: { readonly isJavaScript: boolean }) {
     const recorder = isJavaScript ? nodeRecorder() : undefined;
     if (recorder !== undefined) {
-      const blocker = isNewSession(rules) ? recorder.unrecorded(() => executor?.reads.reuseBlocker()) : undefined;
+      const blocker = isNewSession(rules)
+        ? recorder.unrecorded(() => executor?.reads.reuseBlocker())
+        : undefined;
       if (blocker !== undefined) recorder.replaceExecutor(blocker);
       executor ??= { process: new ProcessWatch(rules.cwd), reads: new ProcessReads() };
       recorder.beginTask();
@@ -49,7 +51,11 @@ export class TaskWatch {
   }
 
   /** @param callArgs - the call's arguments that are not shared with other calls */
-  begin(id: number, call: Omit<CallPathContext, "folder">, callArgs: readonly unknown[]): CallWatch {
+  begin(
+    id: number,
+    call: Omit<CallPathContext, "folder">,
+    callArgs: readonly unknown[],
+  ): CallWatch {
     const { shared, command, declared, cwd } = this.#session.rules;
     const context = { ...call, folder: cwd };
     const paths = new Set(shared);
@@ -63,7 +69,11 @@ export class TaskWatch {
       ...(declared ? fillPatterns(declared[kind], context) : []),
     ];
     for (const { path } of patterns("needs")) paths.add(path);
-    return new CallWatch(this.#session, { id, paths, callArgs, makes: patterns("makes") }, this.#recorder);
+    return new CallWatch(
+      this.#session,
+      { id, paths, callArgs, makes: patterns("makes") },
+      this.#recorder,
+    );
   }
 
   /**
@@ -125,25 +135,32 @@ export class CallWatch implements CallFiles {
     if (this.#attempt !== undefined) return;
     // Write this line immediately: the call may be killed, or its node lost, halfway through rewriting its
     // outputs.
-    if (replaces) appendObserved(folder, [{ state: "started", i: this.#call.id, revision }], { syncs: false });
+    if (replaces)
+      appendObserved(folder, [{ state: "started", i: this.#call.id, revision }], { syncs: false });
     const named = new Map<string, FileStamp | undefined>();
     for (const path of this.#call.paths) {
       const stats = statOf(path);
       if (stats === undefined) named.set(path, undefined);
       // The plan has the versions of older files, so most calls record none.
-      else if (stats.isFile() && stats.ctimeMs >= lookedMs - rerunLimits.clockSkewMs) named.set(path, stampFrom(path, stats));
+      else if (stats.isFile() && stats.ctimeMs >= lookedMs - rerunLimits.clockSkewMs)
+        named.set(path, stampFrom(path, stats));
     }
     this.#attempt = { startMs: Date.now(), named };
     if (this.#recorder === undefined || executor === undefined) return;
     const text = this.#recorder.takeOutside();
-    if (text !== "") this.#recordImport(executor.process, this.#executorActivity([{ text, env: process.env, startMs: Date.now() }]));
+    if (text !== "")
+      this.#recordImport(
+        executor.process,
+        this.#executorActivity([{ text, env: process.env, startMs: Date.now() }]),
+      );
     this.#recorder.beginCall();
   }
 
   /** Records that the batch ended before this call started, so that its earlier outputs are intact. */
   withdraw(): void {
     const { revision, replaces } = this.#session.rules;
-    if (this.#attempt && replaces) this.#session.record({ state: "untouched", i: this.#call.id, revision });
+    if (this.#attempt && replaces)
+      this.#session.record({ state: "untouched", i: this.#call.id, revision });
   }
 
   observeProgram(records: CallRecords, logs: readonly string[]): void {
@@ -161,16 +178,14 @@ export class CallWatch implements CallFiles {
 
   observe(python: object, files: ObservedFiles): void {
     const session = this.#session;
-    if (this.#recorder !== undefined) {
-      this.#programRecords.push(files.records);
-      return;
-    }
     const process = getOrInsert(pythonProcesses, python, () => new ProcessWatch(session.rules.cwd));
     process.project = files.records.project ?? process.project;
     const records = { ...files.records, project: process.project };
     if (files.isImport) process.modules.clear();
+    if (files.version !== undefined) process.versions.splice(0, 1, `Python ${files.version}`);
     for (const [path, sha256] of files.modules) {
-      if (sha256 === undefined || session.userFilesFor(records).has(path)) process.addModule(path, sha256);
+      if (sha256 === undefined || session.userFilesFor(records).has(path))
+        process.addModule(path, sha256);
     }
     const isModule = (path: string) => process.modules.has(path) || session.rules.sources.has(path);
     const isIdle = records.text === "" && records.unavailable === undefined;
@@ -183,7 +198,13 @@ export class CallWatch implements CallFiles {
       const isRestarted = this.#attempt.process !== undefined;
       if (isRestarted) this.#record(this.#attempt, "failed", undefined);
       const { caches, wroteNothing } = files;
-      Object.assign(this.#attempt, { activity, process, records, caches, wroteNothing: wroteNothing && !isRestarted });
+      Object.assign(this.#attempt, {
+        activity,
+        process,
+        records,
+        caches,
+        wroteNothing: wroteNothing && !isRestarted,
+      });
     }
   }
 
@@ -201,9 +222,12 @@ export class CallWatch implements CallFiles {
     const session = this.#session;
     process.add(activity);
     process.persistent.addImport(activity.used);
-    process.stateIn(session).stale.push(...staleOutputsUsed(activity, session.staleOutputs, this.#call.id));
+    process
+      .stateIn(session)
+      .stale.push(...staleOutputsUsed(activity, session.staleOutputs, this.#call.id));
     const outputs = [...activity.outputs, ...process.takeUpdated(activity.openedForUpdate)];
-    if (outputs.length > 0) this.#addLine("failed", { outputs, ...process.takePersistent(session) });
+    if (outputs.length > 0)
+      this.#addLine("failed", { outputs, ...process.takePersistent(session) });
   }
 
   /**
@@ -217,15 +241,22 @@ export class CallWatch implements CallFiles {
     if (attempt === undefined) return;
     const { activity, process } = attempt;
     const { staleOutputs, rules } = this.#session;
-    const stale = staleOutputs.size === 0 ? [] : [
-      ...(process?.stateIn(this.#session).stale ?? []),
-      ...(activity ? staleOutputsUsed(activity, staleOutputs, this.#call.id) : []),
-    ];
+    const stale =
+      staleOutputs.size === 0
+        ? []
+        : [
+            ...(process?.stateIn(this.#session).stale ?? []),
+            ...(activity ? staleOutputsUsed(activity, staleOutputs, this.#call.id) : []),
+          ];
     this.#record(attempt, stale.length === 0 ? "succeeded" : "failed", value, stale);
     const [first] = stale;
     if (first === undefined) return;
-    const shown = (path: string) => (path.startsWith(`${rules.cwd}/`) ? relative(rules.cwd, path) : path);
-    throw new StaleOutputError(stale.map(({ path }) => shown(path)), first.reason);
+    const shown = (path: string) =>
+      path.startsWith(`${rules.cwd}/`) ? relative(rules.cwd, path) : path;
+    throw new StaleOutputError(
+      stale.map(({ path }) => shown(path)),
+      first.reason,
+    );
   }
 
   fail(): void {
@@ -233,7 +264,8 @@ export class CallWatch implements CallFiles {
     if (attempt === undefined) return;
     const { revision, replaces } = this.#session.rules;
     this.#record(attempt, "failed", undefined);
-    if (replaces && attempt.wroteNothing) this.#session.record({ state: "untouched", i: this.#call.id, revision });
+    if (replaces && attempt.wroteNothing)
+      this.#session.record({ state: "untouched", i: this.#call.id, revision });
   }
 
   #finish(): Attempt | undefined {
@@ -248,25 +280,39 @@ export class CallWatch implements CallFiles {
     return attempt;
   }
 
-  #record(attempt: Attempt, state: AttemptLine["state"], value: unknown, stale: readonly StaleOutput[] = []): void {
+  #record(
+    attempt: Attempt,
+    state: AttemptLine["state"],
+    value: unknown,
+    stale: readonly StaleOutput[] = [],
+  ): void {
     const session = this.#session;
     const { activity, process } = attempt;
     if (activity !== undefined) process?.add(activity);
     const gaps = [...(process?.gaps ?? activity?.gaps ?? [])];
     const own = activity?.used ?? [];
-    const used = [...(process?.persistent.addCall(own, this.#call.callArgs, attempt.caches) ?? own)];
-    const outputs = [...(activity?.outputs ?? []), ...(process?.takeUpdated(activity?.openedForUpdate) ?? [])];
+    const used = [
+      ...(process?.persistent.addCall(own, this.#call.callArgs, attempt.caches) ?? own),
+    ];
+    const outputs = [
+      ...(activity?.outputs ?? []),
+      ...(process?.takeUpdated(activity?.openedForUpdate) ?? []),
+    ];
     this.#addNamed(attempt, { used, outputs }, gaps.length > 0);
-    if (state === "succeeded") this.#addProducts(attempt, { used, outputs }, { value, hasGaps: gaps.length > 0 });
+    if (state === "succeeded")
+      this.#addProducts(attempt, { used, outputs }, { value, hasGaps: gaps.length > 0 });
     // Only a result says which software counts, since a failed attempt may have had the wrong installation.
     const common =
-      state === "failed" ? [] : (process?.takeCommon(session) ?? (activity ? session.newCommonEntries(activity) : []));
+      state === "failed"
+        ? []
+        : (process?.takeCommon(session) ?? (activity ? session.newCommonEntries(activity) : []));
     const lists = used.length + outputs.length === 0 ? {} : session.toLists(used, outputs.length);
     if (lists === undefined) gaps.push("a call used too many files");
     this.#addLine(state, {
       ...(lists ?? { used: used.slice(0, session.rules.entriesPerCall) }),
       ...process?.takePersistent(session),
       outputs: lists === undefined ? outputs.slice(0, session.rules.entriesPerCall) : outputs,
+      versions: state === "succeeded" ? (process?.versions.splice(0) ?? []) : [],
       ...{ common, gaps, stale: stale.map(({ path }) => path) },
     });
   }
@@ -274,7 +320,10 @@ export class CallWatch implements CallFiles {
   /** Adds what the call's named paths show beyond its records. */
   #addNamed({ named }: Attempt, { used, outputs }: Lists, hasGaps: boolean): void {
     if (named.size === 0) return;
-    const known = new Set([...used.filter(isRead).map(([, path]) => path), ...outputs.map(([path]) => path)]);
+    const known = new Set([
+      ...used.filter(isRead).map(([, path]) => path),
+      ...outputs.map(([path]) => path),
+    ]);
     for (const [path, stamp] of named) {
       if (known.has(path)) continue;
       if (stamp !== undefined) used.push(["named", path, stamp]);
@@ -282,10 +331,18 @@ export class CallWatch implements CallFiles {
     }
   }
 
-  #addProducts(attempt: Attempt, { used, outputs }: Lists, end: { value: unknown; hasGaps: boolean }): void {
+  #addProducts(
+    attempt: Attempt,
+    { used, outputs }: Lists,
+    end: { value: unknown; hasGaps: boolean },
+  ): void {
     const { makes } = this.#call;
     if (outputs.length + makes.length === 0) return;
-    const declared = declaredOutputs(makes, outputs, end.hasGaps ? attempt.startMs - rerunLimits.clockSkewMs : undefined);
+    const declared = declaredOutputs(
+      makes,
+      outputs,
+      end.hasGaps ? attempt.startMs - rerunLimits.clockSkewMs : undefined,
+    );
     const declaredPaths = new Set(declared.map(([path]) => path));
     const userFiles = this.#session.userFilesFor(attempt.records ?? { env: process.env });
     const others = essentialOutputs(
@@ -306,10 +363,19 @@ export class CallWatch implements CallFiles {
   }
 
   #addLine(state: AttemptLine["state"], fields: Partial<AttemptLine>): void {
-    const entries = Object.entries(fields).filter(([, value]) => !Array.isArray(value) || value.length > 0);
+    const entries = Object.entries(fields).filter(
+      ([, value]) => !Array.isArray(value) || value.length > 0,
+    );
     if (entries.length === 0) return;
     const { revision, cwd } = this.#session.rules;
-    this.#session.record({ state, i: this.#call.id, revision, cwd, t: Date.now(), ...Object.fromEntries(entries) });
+    this.#session.record({
+      state,
+      i: this.#call.id,
+      revision,
+      cwd,
+      t: Date.now(),
+      ...Object.fromEntries(entries),
+    });
   }
 }
 

@@ -1,7 +1,13 @@
 // Holds what a Python process or a JavaScript executor carries from call to call: what its imports and earlier
 // calls have used, and what was not observed in it.
 import { randomUUID } from "node:crypto";
-import { type Dependency, type ObservationGap, type Output, type StaleOutput, statOf } from "@acme/runs/write";
+import {
+  type Dependency,
+  type ObservationGap,
+  type Output,
+  type StaleOutput,
+  statOf,
+} from "@acme/runs/write";
 import { observerLimits } from "../limits.js";
 import { type FileActivity, outputOf } from "../observe/file-activity.js";
 import { PersistentEntries } from "../observe/persistent-entries.js";
@@ -22,10 +28,16 @@ export class ProcessWatch {
   readonly gaps = new Set<ObservationGap>();
   /** The folders of its function. */
   project: readonly string[] = [];
+  /** As in `Python 3.12.1`, until a line has recorded it. */
+  readonly versions: string[] = [];
   /** The user's modules: Python's with their hashes unless they are stored, and those of JavaScript. */
   readonly modules = new Map<string, string | undefined>();
   readonly #loadedModules: Dependency[] = [];
-  readonly #common = { variables: new Set<string>(), software: new Set<string>(), executed: new Set<string>() };
+  readonly #common = {
+    variables: new Set<string>(),
+    software: new Set<string>(),
+    executed: new Set<string>(),
+  };
   /** Files that were opened for update. They may still be open, so a later call may write to them. */
   readonly #openFiles = new Map<string, FileStats | undefined>();
   readonly #sessions = new WeakMap<SessionWatch, SessionState>();
@@ -37,7 +49,11 @@ export class ProcessWatch {
   }
 
   stateIn(session: SessionWatch): SessionState {
-    const state = this.#sessions.get(session) ?? { id: randomUUID(), persistentCount: 0, stale: [] };
+    const state = this.#sessions.get(session) ?? {
+      id: randomUUID(),
+      persistentCount: 0,
+      stale: [],
+    };
     this.#sessions.set(session, state);
     return state;
   }

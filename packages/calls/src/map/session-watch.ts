@@ -58,13 +58,15 @@ export interface WatchRules {
 /** A thread usually works for one session, or for a few that alternate. */
 const sessions = new Map<string, SessionWatch>();
 
-const sessionKey = ({ folder, revision, lookedMs }: WatchRules): string => `${lookedMs} ${revision} ${folder}`;
+const sessionKey = ({ folder, revision, lookedMs }: WatchRules): string =>
+  `${lookedMs} ${revision} ${folder}`;
 
 export const isNewSession = (rules: WatchRules): boolean => !sessions.has(sessionKey(rules));
 
 export function sessionWatch(rules: WatchRules): SessionWatch {
   const watch = getOrInsert(sessions, sessionKey(rules), () => new SessionWatch(rules));
-  if (sessions.size > observerLimits.cachedSessions) sessions.delete(sessions.keys().next().value as string);
+  if (sessions.size > observerLimits.cachedSessions)
+    sessions.delete(sessions.keys().next().value as string);
   return watch;
 }
 
@@ -88,7 +90,10 @@ export class SessionWatch {
   }
 
   /** @param isModule - whether a path is a module, whose text tracebacks and loaders read */
-  activityOf(records: CallRecords, isModule: (path: string) => boolean = () => false): FileActivity {
+  activityOf(
+    records: CallRecords,
+    isModule: (path: string) => boolean = () => false,
+  ): FileActivity {
     const { results } = this.rules;
     const activity = fileActivity(records.text, {
       userFiles: this.userFilesFor(records),
@@ -103,7 +108,11 @@ export class SessionWatch {
   userFilesFor({ env, project = [] }: Pick<CallRecords, "env" | "project">): UserFiles {
     const { cwd, folder, lookedMs, machine } = this.rules;
     const run = { folder: dirname(folder), lookedMs, machine };
-    return getOrInsert(this.#userFiles, project.join("\0"), () => new UserFiles([cwd, ...project], env, run));
+    return getOrInsert(
+      this.#userFiles,
+      project.join("\0"),
+      () => new UserFiles([cwd, ...project], env, run),
+    );
   }
 
   /** Returns the entries for what this thread has not recorded yet. */
@@ -120,22 +129,29 @@ export class SessionWatch {
     }
     for (const path of searchPath === undefined ? [] : executed) {
       if (!this.#isNew("program", path) || !isChosenByPath(path)) continue;
-      const file = join(orElse(() => realpathSync(dirname(path)), ""), basename(path));
-      if (findProgram(basename(path), searchPath ?? "") === file) entries.push(["program", basename(path), file]);
+      const file = join(
+        orElse(() => realpathSync(dirname(path)), ""),
+        basename(path),
+      );
+      if (findProgram(basename(path), searchPath ?? "") === file)
+        entries.push(["program", basename(path), file]);
     }
     return entries;
   }
 
   /** Returns the entry for a module, unless this thread has recorded it. A stored module has no hash of its own. */
   newModuleEntry(path: string, sha256 = this.rules.sources.get(path)): Dependency[] {
-    return sha256 !== undefined && this.#isNew(`module ${sha256}`, path) ? [["module", path, sha256]] : [];
+    return sha256 !== undefined && this.#isNew(`module ${sha256}`, path)
+      ? [["module", path, sha256]]
+      : [];
   }
 
   /** Like `newModuleEntry`, for a module of which only the version that was loaded is known. */
   newLoadedEntry(entry: Dependency): Dependency[] {
     const [, path] = entry;
     if (!isFileDependency(entry) || !this.#isNew("loaded", path)) return [];
-    const hashFile = () => (isUntouched(entry[2], stampOf(path)) ? hash("sha256", readFileSync(path)) : "edited");
+    const hashFile = () =>
+      isUntouched(entry[2], stampOf(path)) ? hash("sha256", readFileSync(path)) : "edited";
     return this.newModuleEntry(path, this.rules.sources.get(path) ?? orElse(hashFile, "edited"));
   }
 
@@ -149,16 +165,27 @@ export class SessionWatch {
    *
    * @param otherCount - how many further entries and outputs its line has
    */
-  toLists(entries: readonly Dependency[], otherCount: number): Pick<AttemptLine, "used" | "shared" | "defines"> | undefined {
+  toLists(
+    entries: readonly Dependency[],
+    otherCount: number,
+  ): Pick<AttemptLine, "used" | "shared" | "defines"> | undefined {
     const { sharedEntries } = observerLimits;
-    const isLong = ([, , state]: Dependency) => Array.isArray(state) && state.length > sharedEntries;
-    const isInput = (entry: Dependency) => !isLong(entry) && !/^(?:output|declared|updated)$/.test(entry[0]);
+    const isLong = ([, , state]: Dependency) =>
+      Array.isArray(state) && state.length > sharedEntries;
+    const isInput = (entry: Dependency) =>
+      !isLong(entry) && !/^(?:output|declared|updated)$/.test(entry[0]);
     const inputs = entries.filter(isInput);
     const sharesInputs = inputs.length > sharedEntries;
     const used = entries.filter((entry) => !isLong(entry) && !(sharesInputs && isInput(entry)));
-    const lists = [...entries.filter(isLong).map((entry) => [entry]), ...(sharesInputs ? [inputs] : [])];
+    const lists = [
+      ...entries.filter(isLong).map((entry) => [entry]),
+      ...(sharesInputs ? [inputs] : []),
+    ];
     const keys = lists.map((list) => hash("sha256", JSON.stringify(list)));
-    const newCount = lists.reduce((sum, list, at) => sum + (this.#listIds.has(keys[at] as string) ? 0 : list.length), 0);
+    const newCount = lists.reduce(
+      (sum, list, at) => sum + (this.#listIds.has(keys[at] as string) ? 0 : list.length),
+      0,
+    );
     const excess = Math.max(0, used.length + newCount + otherCount - this.rules.entriesPerCall);
     if (excess > this.#reserve) return undefined;
     this.#reserve -= excess;

@@ -74,6 +74,8 @@ const gapReasons: Readonly<Record<string, string>> = {
   records: "records were lost, or too many",
   child: "was started by a JavaScript function",
   addon: "is an addon of Node",
+  pattern: "has expanded a pattern that cannot be followed",
+  names: "has used a file name that is not UTF-8",
   thread: "runs in a thread of its own",
 };
 
@@ -114,7 +116,8 @@ class Reducer {
     for (const [path, use] of this.#uses.byPath) {
       // A process that is not observed may have written what the call then read.
       const isFresh = this.#gaps.size > 0 && (use.read?.stats?.ctimeMs ?? 0) >= this.#rules.startMs;
-      if (isFresh && use.written === undefined) Object.assign(use, { read: undefined, written: "made" });
+      if (isFresh && use.written === undefined)
+        Object.assign(use, { read: undefined, written: "made" });
       const found = foundPath(path, use);
       if (found !== undefined) activity.found.push(found);
       if (use.written === undefined) {
@@ -127,7 +130,8 @@ class Reducer {
       if (use.isLookedAt) activity.lookedAt.add(path);
       if (use.read !== undefined) activity.used.push(["updated", path, output[2] ?? absentFile]);
     }
-    for (const entry of [...this.#listingEntries(), ...this.#linkEntries()]) activity.used.push(entry);
+    for (const entry of [...this.#listingEntries(), ...this.#linkEntries()])
+      activity.used.push(entry);
     return {
       ...activity,
       openedForUpdate: this.#uses.openedForUpdate,
@@ -158,11 +162,21 @@ class Reducer {
     }
     const path = normalizePath(record.path);
     if (kind === "L") this.#listed.set(path, this.#listed.get(path) ?? stats);
-    else if (kind === "Q") this.#listedDirectly.set(path, otherPath === "stat" || !!this.#listedDirectly.get(path));
+    else if (kind === "Q")
+      this.#listedDirectly.set(path, otherPath === "stat" || !!this.#listedDirectly.get(path));
     else if (kind === "K") this.#links.set(path, this.#links.get(path) ?? otherPath);
     else if (kind === "J") this.#addResolved(record.path, otherPath);
-    else if (kind === "I") this.#addSoftware(path, statOf(path)?.isDirectory() && !/-packages\/|\/node_modules\//.test(path));
-    else this.#addFileRecord({ ...record, path, otherPath: otherPath.startsWith("/") ? normalizePath(otherPath) : otherPath });
+    else if (kind === "I")
+      this.#addSoftware(
+        path,
+        statOf(path)?.isDirectory() && !/-packages\/|\/node_modules\//.test(path),
+      );
+    else
+      this.#addFileRecord({
+        ...record,
+        path,
+        otherPath: otherPath.startsWith("/") ? normalizePath(otherPath) : otherPath,
+      });
   }
 
   #addFileRecord(record: FileRecord): void {
@@ -174,7 +188,8 @@ class Reducer {
       // A link in an installation may lead to the user's own file, as that of `npm link` does.
       if (record.otherPath === path || kind === "X") return;
     }
-    const [, folder, name] = (kind === "R" && /^(.*)\/__pycache__\/([^.]+)\..*pyc$/.exec(path)) || [];
+    const [, folder, name] =
+      (kind === "R" && /^(.*)\/__pycache__\/([^.]+)\..*pyc$/.exec(path)) || [];
     if (name === undefined) {
       if ((kind !== "T" && kind !== "N") || userFiles.hasFolder(path)) this.#uses.add(record);
       return;
@@ -188,7 +203,8 @@ class Reducer {
 
   #addSoftware(path: string, isExecuted = false): void {
     const software = softwareOf(path, { isExecuted });
-    if (software !== undefined && this.#rules.userFiles.isSharedWithSubmitter(software)) this.#software.add(software);
+    if (software !== undefined && this.#rules.userFiles.isSharedWithSubmitter(software))
+      this.#software.add(software);
   }
 
   #addPattern({ path, otherPath: folder }: FileRecord): void {
@@ -205,7 +221,8 @@ class Reducer {
     let [current, linksLeft] = ["/", observerLimits.linksPerPath as number];
     for (let name = pending.shift(); name !== undefined && linksLeft > 0; name = pending.shift()) {
       const next = join(current, name);
-      const target = tryLstat(next)?.isSymbolicLink() && orElse(() => readlinkSync(next), undefined);
+      const target =
+        tryLstat(next)?.isSymbolicLink() && orElse(() => readlinkSync(next), undefined);
       current = !target ? next : target.startsWith("/") ? "/" : current;
       if (!target) continue;
       linksLeft -= 1;
@@ -219,20 +236,30 @@ class Reducer {
   #holdingFolders(): Set<string> {
     const folders = new Set(this.#listed.keys());
     for (const [path, { read }] of this.#uses.byPath) {
-      if (read !== undefined && !folders.has(dirname(path))) for (const one of ancestorsOf(path)) folders.add(one);
+      if (read !== undefined && !folders.has(dirname(path)))
+        for (const one of ancestorsOf(path)) folders.add(one);
     }
     return folders;
   }
 
-  #inputEntries(path: string, { read, test, size, age }: PathUse, holders: ReadonlySet<string>): Dependency[] {
+  #inputEntries(
+    path: string,
+    { read, test, size, age }: PathUse,
+    holders: ReadonlySet<string>,
+  ): Dependency[] {
     const entries: Dependency[] = [];
-    const asksAll = test?.otherPath === "f" && this.#listedDirectly.get(dirname(path)) ? test.stats : undefined;
+    const asksAll =
+      test?.otherPath === "f" && this.#listedDirectly.get(dirname(path)) ? test.stats : undefined;
     const [sized, dated] = [size ?? asksAll, age ?? asksAll];
     if (dated !== undefined) entries.push(["age", path, `${dated.mtimeMs}`]);
     if (read?.stats !== undefined) {
       const isCode = read.kind === "X" || read.kind === "C" || scriptName.test(path);
       const isEmptyLog = read.stats.size === 0 && path.endsWith("-wal");
-      entries.push([isCode ? "code" : "file", path, isEmptyLog ? absentFile : stampFrom(path, read.stats)]);
+      entries.push([
+        isCode ? "code" : "file",
+        path,
+        isEmptyLog ? absentFile : stampFrom(path, read.stats),
+      ]);
     } else if (sized !== undefined) entries.push(["size", path, `${sized.size}`]);
     else if (path.endsWith("-wal")) entries.push(["file", path, stampOf(path) ?? absentFile]);
     else if (test !== undefined && !holders.has(path)) {
@@ -253,11 +280,14 @@ class Reducer {
     const globbed = new Set<string>();
     const entries = [...this.#patterns].flatMap((pattern): Dependency[] => {
       if (!counts(dirname(pattern.replace(/[*?[].*/s, "_")))) return [];
-      return [["glob", pattern, expandGlob(pattern, (folder) => globbed.add(folder) && namesIn(folder))]];
+      return [
+        ["glob", pattern, expandGlob(pattern, (folder) => globbed.add(folder) && namesIn(folder))],
+      ];
     });
     for (const folder of new Set([...this.#listed.keys(), ...this.#listedDirectly.keys()])) {
       const isForGlob = globbed.has(folder) && !this.#listedDirectly.has(folder);
-      if (!isForGlob && counts(folder) && !this.#isOwn(folder)) entries.push(["listing", folder, namesIn(folder)]);
+      if (!isForGlob && counts(folder) && !this.#isOwn(folder))
+        entries.push(["listing", folder, namesIn(folder)]);
     }
     return entries;
   }
@@ -278,7 +308,8 @@ function foundPath(path: string, { read, test, written }: PathUse): FoundPath | 
 /** Describes a path as the call has left it. */
 export function outputOf(path: string, how: Output[1]): Output {
   const stats = statOf(path);
-  if (stats === undefined || (stats.size === 0 && path.endsWith("-wal"))) return [path, "removed", absentFile];
+  if (stats === undefined || (stats.size === 0 && path.endsWith("-wal")))
+    return [path, "removed", absentFile];
   const stamp: FileStamp = stampFrom(path, stats);
   if (stats.isDirectory()) return [path, "folder", stamp];
   return [path, how === "updated" ? how : "made", stamp];

@@ -1,8 +1,28 @@
 // The folders in which systems, installations and tools keep their own files. `user-files.ts` applies them.
 
 export const systemFolders = [
-  ...["/proc", "/sys", "/dev", "/etc", "/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/snap"],
-  ...["/run/user", "/run/systemd", "/run/munge", "/run/slurm", "/var/run", "/var/cache", "/var/spool"],
+  ...[
+    "/proc",
+    "/sys",
+    "/dev",
+    "/etc",
+    "/usr",
+    "/bin",
+    "/sbin",
+    "/lib",
+    "/lib32",
+    "/lib64",
+    "/snap",
+  ],
+  ...[
+    "/run/user",
+    "/run/systemd",
+    "/run/munge",
+    "/run/slurm",
+    "/var/run",
+    "/var/cache",
+    "/var/spool",
+  ],
   ...["/var/lib/dbus", "/var/lib/dpkg", "/var/lib/sss", "/var/lib/texmf", "/nix/store"],
   ...["/System", "/Library", "/private/etc", "/opt/homebrew"],
 ];
@@ -13,11 +33,29 @@ export const toolFolders = [
   ...["packages", "compiled", "artifacts", "registries", "logs", "juliaup", "scratchspaces"].map(
     (name) => `.julia/${name}`,
   ),
-  ...[".conda", ".mamba", ".npm", ".gem", ".cargo", ".rustup", ".m2", ".java", ".matlab", ".MathWorks"],
+  ...[
+    ".conda",
+    ".mamba",
+    ".npm",
+    ".gem",
+    ".cargo",
+    ".rustup",
+    ".m2",
+    ".java",
+    ".matlab",
+    ".MathWorks",
+  ],
   ...[".pyenv", ".rbenv", ".asdf", ".nvm", ".sdkman", ".local/share/uv", ".local/share/mise"],
   ...[".lmod.d", ".module", ".spack", ".ssh", ".parallel", ".duckdb", ".fontconfig", ".ncbi"],
   ...[".config/git", ".config/fontconfig", ".config/lmod", ".config/octave", ".config/acme"],
-  ...[".config/matplotlib", ".matplotlib", ".fonts", ".local/share/fonts", ".keras", ".astropy/cache"],
+  ...[
+    ".config/matplotlib",
+    ".matplotlib",
+    ".fonts",
+    ".local/share/fonts",
+    ".keras",
+    ".astropy/cache",
+  ],
   ...[".cupy", ".nv", ".pytensor", ".triton", ".mne", ".ipython", ".cache", "Library/Caches"],
 ];
 
@@ -29,7 +67,13 @@ export const softwareVariables = [
 
 export const cacheVariables = [
   ...["XDG_CACHE_HOME", "MPLCONFIGDIR", "NUMBA_CACHE_DIR", "PYTHONPYCACHEPREFIX", "KERAS_HOME"],
-  ...["HF_HOME", "HF_HUB_CACHE", "HF_DATASETS_CACHE", "HUGGINGFACE_HUB_CACHE", "TRANSFORMERS_CACHE"],
+  ...[
+    "HF_HOME",
+    "HF_HUB_CACHE",
+    "HF_DATASETS_CACHE",
+    "HUGGINGFACE_HUB_CACHE",
+    "TRANSFORMERS_CACHE",
+  ],
   ...["TORCH_HOME", "TORCHINDUCTOR_CACHE_DIR", "TRITON_CACHE_DIR", "CUPY_CACHE_DIR"],
 ];
 

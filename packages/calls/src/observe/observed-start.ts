@@ -79,7 +79,8 @@ export class ObservedStart {
       const { records, isObservable } = checkObservable(library, start);
       // The worker enters the call's folder, so no record of the program shows the links on the way.
       const realFolder = realpathSync.native(start.folder);
-      this.#programRecords = records + (realFolder === start.folder ? "" : `J\0${start.folder}\0${realFolder}\0`);
+      this.#programRecords =
+        records + (realFolder === start.folder ? "" : `J\0${start.folder}\0${realFolder}\0`);
       if (!isObservable) return;
       this.#file = new RecordFile(library.folder);
       // Ours comes last, since a sanitizer's library must be first. A map within a call has it already.
@@ -105,6 +106,11 @@ export class ObservedStart {
 
   #buildRecords(text = ""): CallRecords {
     const unavailable = this.#unavailableReason;
-    return { text: this.#programRecords + text, unavailable, env: this.#env, startMs: this.#startMs };
+    return {
+      text: this.#programRecords + text,
+      unavailable,
+      env: this.#env,
+      startMs: this.#startMs,
+    };
   }
 }

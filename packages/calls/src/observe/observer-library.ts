@@ -25,7 +25,7 @@ import { RecordFile, removeAbandonedRecords } from "./record-file.js";
  * Programs that pass their environment to other hosts, root folders, users or loaders. A `*` stands for
  * any text without a dot. Users' own programs start with the same words, as `flux_balance` does.
  */
-export const launchers: readonly string[] = [
+const launchers: readonly string[] = [
   ...["srun", "sbatch", "salloc", "qsub", "qrsh", "qlogin", "pbsdsh", "bsub", "blaunch", "lsrun"],
   ...["msub", "oarsub", "oarsh", "ssh", "rsh", "rsh-redone-rsh", "pdsh", "clush"],
   ...["condor_submit", "condor_submit_dag", "condor_run", "condor_qsub", "condor_ssh_to_job"],

@@ -82,7 +82,8 @@ export class PathUses {
     else if (kind === "A") use.written = use.written === "made" ? "made" : "updated";
     else {
       // HDF5 opens an existing file before it truncates it, only to see whether it has it open already.
-      if (use === justOpened) Object.assign(use, { read: undefined, isLookedAt: use.test !== undefined });
+      if (use === justOpened)
+        Object.assign(use, { read: undefined, isLookedAt: use.test !== undefined });
       use.written = use.read === undefined ? "made" : "updated";
     }
   }
@@ -93,14 +94,16 @@ export class PathUses {
     const names = realPath === "" ? [path] : isThroughOwnLink ? [realPath] : [path, realPath];
     const known = this.#names.get(realPath || path);
     // A second name of a file that was only read counts by itself, since either link may change.
-    const isOneFile = known !== undefined && ("WADM".includes(kind) || this.byPath.get(known)?.written);
+    const isOneFile =
+      known !== undefined && ("WADM".includes(kind) || this.byPath.get(known)?.written);
     const name = isOneFile ? known : this.#nameFor(names);
     if (name === undefined) return undefined;
     if (realPath !== "") this.#names.set(realPath, name);
     const use = getOrInsert(this.byPath, name, (): PathUse => ({}));
     // What was unpacked into a folder that was then renamed is the call's own, however old it looks.
     if (!isThroughOwnLink && this.#isBelowMade(name, false) && kind !== "N") use.written ??= "made";
-    if (kind === "U" && !this.openedForUpdate.has(name)) this.#justOpened = use.read ? undefined : use;
+    if (kind === "U" && !this.openedForUpdate.has(name))
+      this.#justOpened = use.read ? undefined : use;
     return use;
   }
 
@@ -124,7 +127,8 @@ export class PathUses {
     const isFolder = tryLstat(to)?.isDirectory() === true;
     if (source !== undefined) {
       // A file that the call did not make is an input that it has moved.
-      if (source.written === undefined && !isFolder) source.read ??= { kind: "R", path: from, otherPath: "" };
+      if (source.written === undefined && !isFolder)
+        source.read ??= { kind: "R", path: from, otherPath: "" };
       source.written = "removed";
     }
     if (!isFolder) return;
@@ -147,7 +151,8 @@ export class PathUses {
       const logNow = log && statOf(`${path}-wal`);
       const hasLogged = (logNow?.size ?? 0) > 0 && !isSameVersion(log, logNow);
       if (isSameVersion(before, now) && !hasLogged) continue;
-      if (before.size === 0 && !path.endsWith("-wal")) Object.assign(use, { read: undefined, written: "made" });
+      if (before.size === 0 && !path.endsWith("-wal"))
+        Object.assign(use, { read: undefined, written: "made" });
       else use.written = "updated";
     }
     for (const [path, use] of this.byPath) {

@@ -9,7 +9,28 @@ import { observerLimits } from "../limits.js";
 
 export type FileStats = Readonly<Record<"size" | "mtimeMs" | "ino" | "ctimeMs" | "dev", number>>;
 
-type RecordKind = "R" | "U" | "X" | "C" | "T" | "L" | "S" | "Y" | "W" | "A" | "D" | "M" | "F" | "N" | "P" | "Q" | "K" | "J" | "V" | "I" | "G";
+type RecordKind =
+  | "R"
+  | "U"
+  | "X"
+  | "C"
+  | "T"
+  | "L"
+  | "S"
+  | "Y"
+  | "W"
+  | "A"
+  | "D"
+  | "M"
+  | "F"
+  | "N"
+  | "P"
+  | "Q"
+  | "K"
+  | "J"
+  | "V"
+  | "I"
+  | "G";
 
 export interface FileRecord {
   readonly kind: RecordKind;
@@ -25,7 +46,8 @@ export const gapRecord = (reason: string, program = ""): string => `G ${reason}\
 
 /** Skips what is not a whole record, as after a write to a full disk. */
 export function* parseRecords(text: string): Generator<FileRecord> {
-  const recordPattern = /(?:([RUXCTLSY])((?: \d+){7})|([WADMFNPQKJVI])|G ([a-z]+))\0([^\0]*)\0([^\0]*)\0/g;
+  const recordPattern =
+    /(?:([RUXCTLSY])((?: \d+){7})|([WADMFNPQKJVI])|G ([a-z]+))\0([^\0]*)\0([^\0]*)\0/g;
   for (const [
     ,
     readKind,
@@ -50,7 +72,8 @@ function parseStats(version: string): FileStats {
   const [, size, modifiedS, modifiedNs, ino, changedS, changedNs, dev] = version.split(" ");
   // Round exactly as Node does. Seconds before 1970 are written as unsigned numbers.
   const toMs = (seconds = "", nanoseconds = "") =>
-    Number(seconds.length < 19 ? seconds : BigInt.asIntN(64, BigInt(seconds))) * 1_000 + Number(nanoseconds) / 1e6;
+    Number(seconds.length < 19 ? seconds : BigInt.asIntN(64, BigInt(seconds))) * 1_000 +
+    Number(nanoseconds) / 1e6;
   return {
     size: Number(size),
     mtimeMs: toMs(modifiedS, modifiedNs),

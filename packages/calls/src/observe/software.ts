@@ -16,9 +16,15 @@ const unrelatedPackage =
   /^(?:acme_(?:js|dask|abcpy)|_acme_js_commands|_distutils_hack|_virtualenv|__editable__.*|__pycache__|sitecustomize|pip)$/;
 
 /** Returns the path that stands for the package or program, or undefined if its version does not count. */
-export function softwareOf(path: string, { isExecuted }: { isExecuted: boolean }): string | undefined {
+export function softwareOf(
+  path: string,
+  { isExecuted }: { isExecuted: boolean },
+): string | undefined {
   if (systemPath.test(path) || /\/node_modules\/@acme\//.test(path)) return undefined;
-  const [, site, name] = /^(.*\/(?:site|dist)-packages)\/(?:__pycache__\/)?(\w+)(?:\/|\.(?:.*\.)?(?:pyc?|so)$)/.exec(path) ?? [];
+  const [, site, name] =
+    /^(.*\/(?:site|dist)-packages)\/(?:__pycache__\/)?(\w+)(?:\/|\.(?:.*\.)?(?:pyc?|so)$)/.exec(
+      path,
+    ) ?? [];
   if (name !== undefined) return unrelatedPackage.test(name) ? undefined : `${site}/${name}`;
   const npmFolder = /^(.*\/node_modules\/(?:@[^/]+\/)?[^./][^/]*)\//.exec(path)?.[1];
   if (npmFolder !== undefined) return stableNpmFolder(npmFolder);
@@ -42,7 +48,9 @@ export function softwareVersion(path: string): string {
   if (stats.isFile()) return programHash(path, stats.size);
   const { name, version } = orElse(() => JSON.parse(readText(join(path, "package.json"))), {});
   const rVersion = /^Version:\s*(\S+)/m.exec(readText(join(path, "DESCRIPTION")))?.[1];
-  return (version ?? rVersion) ? `${name ?? basename(path)} ${version ?? rVersion}` : moduleHash(path);
+  return (version ?? rVersion)
+    ? `${name ?? basename(path)} ${version ?? rVersion}`
+    : moduleHash(path);
 }
 
 /** A program's start has its build id. Its time would not do, since a reinstallation renews that. */
@@ -61,7 +69,9 @@ function programHash(path: string, bytes: number): string {
 
 /** Which version an environment module loads depends on those that exist, and on the site's default. */
 function moduleHash(folder: string): string {
-  const defaults = [".version", ".modulerc", ".modulerc.lua"].map((name) => readText(join(folder, name)));
+  const defaults = [".version", ".modulerc", ".modulerc.lua"].map((name) =>
+    readText(join(folder, name)),
+  );
   const link = orElse(() => readlinkSync(join(folder, "default")), "");
   const names = orElse(() => namesInSync(folder), []).sort();
   return `#${hash("sha256", JSON.stringify([names, link, defaults])).slice(0, 16)}`;
@@ -80,7 +90,9 @@ function siteAt(folder: string): Site {
   const changedMs = statOf(folder)?.mtimeMs ?? 0;
   const known = sites.get(folder);
   if (known?.changedMs === changedMs) return known;
-  const names = orElse(() => namesInSync(folder), []).filter((name) => /\.(?:dist|egg)-info$/.test(name));
+  const names = orElse(() => namesInSync(folder), []).filter((name) =>
+    /\.(?:dist|egg)-info$/.test(name),
+  );
   const infos = new Map(names.sort().map((name) => [name.replace(/-.*/, "").toLowerCase(), name]));
   const site = { changedMs, infos };
   sites.set(folder, site);
@@ -93,7 +105,9 @@ function pythonVersion(path: string): string {
   const namesake = site.infos.get(name.toLowerCase());
   if (namesake === undefined) site.owners ??= findOwners(folder, site);
   const infos = namesake === undefined ? (site.owners?.get(name) ?? []) : [namesake];
-  return infos.map((info) => info.replace(/(?:-py[\d.]+)?\.\w+-info$/, "").replace("-", " ")).join(", ");
+  return infos
+    .map((info) => info.replace(/(?:-py[\d.]+)?\.\w+-info$/, "").replace("-", " "))
+    .join(", ");
 }
 
 /** Finds the distributions whose packages have other names, as `sklearn` is scikit-learn's. */
@@ -104,7 +118,8 @@ function findOwners(folder: string, { infos }: Site): Map<string, string[]> {
     const listed = readText(join(folder, info, "top_level.txt"));
     // The list of all files is long, and is not needed for a distribution that has its namesake.
     const text = listed || (packages.has(name) ? "" : readText(join(folder, info, "RECORD")));
-    for (const owned of new Set(text.match(/^\w+(?=\/|\.py,|\.\S*so,|\r?$)/gm))) addTo(owners, owned, info);
+    for (const owned of new Set(text.match(/^\w+(?=\/|\.py,|\.\S*so,|\r?$)/gm)))
+      addTo(owners, owned, info);
   }
   return owners;
 }
@@ -116,9 +131,16 @@ export function findProgram(name: string, searchPath: string): string | undefine
     return stats?.isFile() === true && (stats.mode & 0o111) !== 0;
   };
   const folder = searchPath.split(delimiter).find(isProgram);
-  return folder && join(orElse(() => realpathSync(folder), folder), name);
+  return (
+    folder &&
+    join(
+      orElse(() => realpathSync(folder), folder),
+      name,
+    )
+  );
 }
 
 /** Whether it matters which file a name on the PATH stands for. One `cat` is as good as another. */
 export const isChosenByPath = (path: string): boolean =>
-  !systemPath.test(path) || /^(?:python[\d.]*|Rscript|R|julia|node|perl|ruby|java|octave)$/.test(basename(path));
+  !systemPath.test(path) ||
+  /^(?:python[\d.]*|Rscript|R|julia|node|perl|ruby|java|octave)$/.test(basename(path));

@@ -106,15 +106,24 @@ export class UserFiles {
     ]);
     this.#cacheFolders = toPathPrefixes(
       pathsFromEnv(known.cacheVariables).flatMap((one) =>
-        known.cacheName.test(basename(one)) ? one : known.cacheSubfolders.map((name) => join(one, name)),
+        known.cacheName.test(basename(one))
+          ? one
+          : known.cacheSubfolders.map((name) => join(one, name)),
       ),
     );
     // With TMPDIR=/scratch/ada, the user's data is likely to be in the same folder.
     const holdsOnlyTemporary = (root: string) =>
-      /te?mp/i.test(basename(root)) || known.temporaryFolders.some((one) => root.startsWith(`${one}/`));
-    this.#temporaryRoots = toPathPrefixes([...known.temporaryFolders, ...pathsFromEnv(known.temporaryVariables)])
+      /te?mp/i.test(basename(root)) ||
+      known.temporaryFolders.some((one) => root.startsWith(`${one}/`));
+    this.#temporaryRoots = toPathPrefixes([
+      ...known.temporaryFolders,
+      ...pathsFromEnv(known.temporaryVariables),
+    ])
       .sort((a, b) => b.length - a.length)
-      .map((root) => ({ root, names: holdsOnlyTemporary(root) ? [""] : ["tmp", ...known.toolTemporaryNames] }));
+      .map((root) => ({
+        root,
+        names: holdsOnlyTemporary(root) ? [""] : ["tmp", ...known.toolTemporaryNames],
+      }));
     this.#searchPath = toPathPrefixes(pathsFromEnv(["PATH"]));
   }
 
@@ -140,7 +149,9 @@ export class UserFiles {
   isInstalled(path: string, { isExecuted }: { readonly isExecuted: boolean }): boolean {
     const place = this.#placeOf(path);
     if (place !== "user" || !isExecuted) return place === "installed";
-    return this.#searchPath.includes(`${dirname(path)}/`) && !this.#isInProject(path) && isForeign(path);
+    return (
+      this.#searchPath.includes(`${dirname(path)}/`) && !this.#isInProject(path) && isForeign(path)
+    );
   }
 
   /** Whether the submitting machine sees the same file at a path. It does not on another node's own disk. */
@@ -151,7 +162,10 @@ export class UserFiles {
       const device = statOf(folder)?.dev;
       if (device === undefined) return this.isSharedWithSubmitter(folder);
       // This node may be the server of the shared file system.
-      return !isOnLocalDisk(folder, device) || (device === statOf(this.#run.folder)?.dev && device !== statOf("/")?.dev);
+      return (
+        !isOnLocalDisk(folder, device) ||
+        (device === statOf(this.#run.folder)?.dev && device !== statOf("/")?.dev)
+      );
     });
   }
 
@@ -159,7 +173,8 @@ export class UserFiles {
     const folder = path.slice(0, path.lastIndexOf("/") + 1);
     const name = path.slice(folder.length);
     if (this.#folderCache.size >= observerLimits.cachedFolders) {
-      for (const cache of [this.#folderCache, this.#installationCache, this.#sharedCache]) cache.clear();
+      for (const cache of [this.#folderCache, this.#installationCache, this.#sharedCache])
+        cache.clear();
     }
     // Each entry of a temporary folder has an age of its own.
     const isInRoot = this.#temporaryRoots.some(({ root }) => root === folder);
@@ -169,7 +184,9 @@ export class UserFiles {
     if (place === "installed" || place === "unrelated") return place;
     if (known.cacheFile.test(path) || name === "slurm.conf") return "unrelated";
     if (this.#homePrefixes.includes(folder) && known.loginFile.test(name)) return "unrelated";
-    return this.#isInstalledLibrary(folder, name) || this.#isInstalledPart(path) ? "installed" : place;
+    return this.#isInstalledLibrary(folder, name) || this.#isInstalledPart(path)
+      ? "installed"
+      : place;
   }
 
   /** A shared library in the user's own folder may be one that the user develops. */
@@ -188,21 +205,32 @@ export class UserFiles {
     const projectRelative = folder.slice(
       (this.#projectPrefixes.find((one) => folder.startsWith(one)) ?? "/").length - 1,
     );
-    if (known.packageFolder.test(folder) || known.libraryFolder.test(projectRelative)) return "installed";
-    const isBelow = (root: string) => folder.startsWith(root) && !this.#sharesFolderWithProject(folder, root);
-    if (known.cacheFolder.test(projectRelative) || this.#cacheFolders.some(isBelow)) return "unrelated";
+    if (known.packageFolder.test(folder) || known.libraryFolder.test(projectRelative))
+      return "installed";
+    const isBelow = (root: string) =>
+      folder.startsWith(root) && !this.#sharesFolderWithProject(folder, root);
+    if (known.cacheFolder.test(projectRelative) || this.#cacheFolders.some(isBelow))
+      return "unrelated";
     if (!this.#isInProject(folder) && known.outerLibraryFolder.test(folder)) return "installed";
     const { root, names = [] } = this.#temporaryRoots.find((one) => isBelow(one.root)) ?? {};
     const [entry = ""] = path.slice(root?.length).split("/", 1);
-    const isTemporary = root !== undefined && !this.#isInProject(folder) && names.some((one) => entry.startsWith(one));
+    const isTemporary =
+      root !== undefined &&
+      !this.#isInProject(folder) &&
+      names.some((one) => entry.startsWith(one));
     if (isTemporary && !this.#predatesRun(root, entry)) return "unrelated";
-    if ((!isTemporary && this.#systemFolders.some(isBelow)) || this.#isInInstallation(resolve(folder))) return "installed";
+    if (
+      (!isTemporary && this.#systemFolders.some(isBelow)) ||
+      this.#isInInstallation(resolve(folder))
+    )
+      return "installed";
     if (!this.isSharedWithSubmitter(join(folder, "_"))) return "unrelated";
     return isTemporary ? "temporary" : "user";
   }
 
   #predatesRun(root: string, entry: string): boolean {
-    if (entry === "" || known.toolTemporaryNames.some((name) => entry.startsWith(name))) return false;
+    if (entry === "" || known.toolTemporaryNames.some((name) => entry.startsWith(name)))
+      return false;
     const stats = statOf(root + entry);
     return stats !== undefined && (stats.birthtimeMs || stats.ctimeMs) < this.#run.lookedMs;
   }

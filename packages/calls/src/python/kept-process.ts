@@ -31,7 +31,10 @@ export class KeptReads extends ProcessReads {
     const { text, env, startMs, project } = records;
     for (const [path] of modules) this.#modules.add(path);
     if (project !== undefined || this.#userFiles === undefined)
-      this.#userFiles = new UserFiles([this.#cwd, ...(project ?? [])], env, { folder: this.#cwd, lookedMs: startMs });
+      this.#userFiles = new UserFiles([this.#cwd, ...(project ?? [])], env, {
+        folder: this.#cwd,
+        lookedMs: startMs,
+      });
     if (text === "") return;
     // The archive with a map's function and arguments is used by that map alone, and may be temporary.
     const archive = "pickled" in served && served.pickled?.folder;
@@ -39,7 +42,12 @@ export class KeptReads extends ProcessReads {
       this.#modules.has(path) ||
       served.texts?.[path] !== undefined ||
       (!!archive && `${path}/`.startsWith(`${resolve(this.#cwd, archive)}/`));
-    const { used, loaded } = fileActivity(text, { userFiles: this.#userFiles, folders: new SeenFolders(), startMs, isExcluded });
+    const { used, loaded } = fileActivity(text, {
+      userFiles: this.#userFiles,
+      folders: new SeenFolders(),
+      startMs,
+      isExcluded,
+    });
     const newEntries = this.add([...used, ...loaded], startMs);
     if (!isRecorded) this.#unrecorded = this.#unrecorded.concat(newEntries);
   }

@@ -12,12 +12,8 @@ import { UsageMeter } from "../command/usage-meter.js";
 import { isOutOfMemory } from "../errors.js";
 import { pythonProcessLimits } from "../limits.js";
 import { ObservedStart } from "../observe/observed-start.js";
-import {
-  type ObservedFiles,
-  type ProgramContext,
-  programContext,
-} from "../task-context.js";
-import { isGpuDevice, listOpenFiles, KeptReads } from "./kept-process.js";
+import { type ObservedFiles, type ProgramContext, programContext } from "../task-context.js";
+import { isGpuDevice, KeptReads, listOpenFiles } from "./kept-process.js";
 import { ProcessGrowth } from "./process-growth.js";
 import {
   buildCallRequest,
@@ -121,7 +117,10 @@ class SlotProcess {
       PYTHONUNBUFFERED: "1",
       ACME_GUARD: this.#guard.begin(this.#graceMs),
     };
-    this.#observation = new ObservedStart({ program: spec.executable, folder, env }, spec.observes === true);
+    this.#observation = new ObservedStart(
+      { program: spec.executable, folder, env },
+      spec.observes === true,
+    );
     this.#python = new CallProcess({
       executable: spec.executable,
       cwd: folder,

@@ -1,15 +1,16 @@
 // Checks a program's calls before any of them starts. Rejects placeholders that no input fills, and log
 // files shared by several calls, whose output would be interleaved or lost.
 
-import { hash } from "node:crypto";
 import {
   type BuiltinValues,
   CommandInputError,
   type CommandSpec,
   fillText,
   fillWords,
+  isSecret,
   type Template,
   templateText,
+  variableState,
 } from "@acme/calls";
 import { isList, isPlainObject } from "@acme/runtime/values";
 import { ArgumentError } from "../errors.js";
@@ -155,27 +156,17 @@ const fileName = /^[^{}$]*\.\w+$/;
 const redirection = /(?<![>=-])>(?![>&=])\s*(?!\/dev\/)([^\s;&|<>()'"{}$]+)(?=$|[\s;&|)])/g;
 
 /**
- * @internal Returns a hash of an environment variable, since its value may be secret. Returns an empty
- * string if the variable is unset.
- */
-export function variableHash(name: string): string {
-  // Any word of a script may be passed, including `constructor`.
-  const value = Object.hasOwn(process.env, name) && process.env[name];
-  return value ? hash("sha256", value).slice(0, 16) : "";
-}
-
-/** Returns the variables of a batch script whose values differ from those at its submission. */
-export const changedVariables = ({ script }: CommandSpec): string[] =>
-  Object.entries(script?.inherited ?? {}).flatMap(([name, expected]) =>
-    variableHash(name) === expected ? [] : name,
-  );
-
-/**
  * Rejects a batch script whose recorded environment variables have changed. A run resumed from another
  * shell would otherwise compute its remaining calls with different settings.
  */
-function rejectChangedVariables(spec: CommandSpec): void {
-  const [name] = changedVariables(spec);
+function rejectChangedVariables({ script }: CommandSpec): void {
+  // Earlier releases stored the hash of a secret, and nothing for an empty variable.
+  const isSame = (name: string, state: string) =>
+    state === variableState(name) ||
+    (isSecret(name) && state !== "") ||
+    (state === "" && !process.env[name]);
+  const [name] =
+    Object.entries(script?.inherited ?? {}).find(([one, state]) => !isSame(one, state)) ?? [];
   if (name === undefined) return;
   throw new ArgumentError(
     `the script reads $${name}, which had another value when it was submitted: set it as before, or use ` +

@@ -1,6 +1,6 @@
 // The public API of maps, re-exported by the package's index.
 
-export { getTaskContext, ScriptEditedError, type TaskContext } from "@acme/calls";
+export { getTaskContext, ScriptEditedError, StaleOutputError, type TaskContext } from "@acme/calls";
 export type { TypedArray } from "@acme/hdf5";
 export type { ContainerFields, ResultShape, StackedResults, TableFormat } from "@acme/runs";
 export {
@@ -43,6 +43,7 @@ export {
   CallKilledError,
   ClosedRunError,
   CodeChangedError,
+  DoubtfulResultsError,
   DryRunDeclinedError,
   FolderNotSharedError,
   InputsChangedError,
@@ -73,7 +74,7 @@ export type { PerCallOptions, WithPerCall } from "./options/per-call-options.js"
 export { ParallelMap, type ResumeRunOptions } from "./parallel-map.js";
 export type { FailureRecord } from "./report/failure-text.js";
 export type { MapReport } from "./report/run-report.js";
-export type { UpdatePlan } from "./rerun/plan-report.js";
+export type { ChangedCalls, UpdatePlan } from "./rerun/plan-report.js";
 export { type WhichMap, workingFolderOf } from "./rerun/restore-run.js";
 export { storedShellRun } from "./rerun/shell-run.js";
 export { type WriteReportOptions, writeReport } from "./results-page/write-report.js";

@@ -58,6 +58,8 @@ export interface ProcessFiles {
   readonly times?: { readonly startMs: number; readonly endMs: number };
   /** The folders that certainly hold the user's files. Present only after a load. */
   readonly project?: readonly string[];
+  /** The version of Python. Present only after a load. */
+  readonly version?: string;
   /** For each `lru_cache` that holds file contents, its hits and the files opened since the last answer. */
   readonly caches?: readonly {
     readonly id: number;

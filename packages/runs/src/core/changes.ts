@@ -70,17 +70,27 @@ function valueChange({ before, now }: Difference, { shown }: RunFacts): Change {
   if (kind === "program") return doubt(`${name} was ${oldState}, and is ${newState}`);
   if (kind === "software") {
     const isVersion = !`${oldState}`.startsWith("#");
-    if (newState === "") return doubt(`${isVersion ? oldState : shown(name)} is no longer installed`);
-    return doubt(isVersion ? `${oldState} is now ${newState}` : `${shown(name)} has another version`);
+    if (newState === "")
+      return doubt(`${isVersion ? oldState : shown(name)} is no longer installed`);
+    return doubt(
+      isVersion ? `${oldState} is now ${newState}` : `${shown(name)} has another version`,
+    );
   }
   if (kind === "variable") {
     const [, functionName] = /^BASH_FUNC_(.*)(?:%%|\(\))$/.exec(name) ?? [];
     const subject = functionName ? `the shell function ${functionName}` : `the variable ${name}`;
-    return { verdict: "outdated", reason: `${subject} ${newState === "" ? "is no longer set" : "changed"}` };
+    return {
+      verdict: "outdated",
+      reason: `${subject} ${newState === "" ? "is no longer set" : "changed"}`,
+    };
   }
   const isLoss = newState === (kind === "path" ? "absent" : "");
   const event = oldState === "absent" ? "is new" : kind === "link" ? "leads elsewhere" : "changed";
-  return { verdict: "outdated", reason: `${shown(name)} ${isLoss ? "was deleted" : event}`, isLoss };
+  return {
+    verdict: "outdated",
+    reason: `${shown(name)} ${isLoss ? "was deleted" : event}`,
+    isLoss,
+  };
 }
 
 type Names = Pick<Difference, "added" | "removed">;
@@ -121,15 +131,18 @@ function listingChange(difference: Difference, call: CallFacts, run: RunFacts): 
   }
   const verdictFor = (path: string) => {
     const [type, readCount] = [typeOf(path), readCounts.get(typeOf(path))];
-    if (reads.has(path) || (readCount !== undefined && readCount === counts.get(type))) return "outdated";
+    if (reads.has(path) || (readCount !== undefined && readCount === counts.get(type)))
+      return "outdated";
     if (isNote(path) || (readCount === undefined && readCounts.size > 0)) return undefined;
-    if (readCount === undefined && isIncidental(path) && !isMostCommon(type, counts)) return undefined;
+    if (readCount === undefined && isIncidental(path) && !isMostCommon(type, counts))
+      return undefined;
     // A folder among the arguments is input by the user's own word.
     return call.groups.some((group) => isBelow(group, folder)) ? "outdated" : "doubtful";
   };
   const { added, removed } = unseenNames(difference, call);
   const withVerdict = (verdict: Change["verdict"]) => {
-    const first = (paths: readonly string[]) => [paths.find((one) => verdictFor(one) === verdict) ?? []].flat();
+    const first = (paths: readonly string[]) =>
+      [paths.find((one) => verdictFor(one) === verdict) ?? []].flat();
     return namesChange(verdict, { added: first(added), removed: first(removed) }, run);
   };
   return withVerdict("outdated") ?? withVerdict("doubtful");
@@ -182,5 +195,9 @@ function contentsChange(
   const isData = (path: string) =>
     !isNote(nameOf(path)) && (!isIncidental(path) || types.has(typeOf(path)));
   const { added, removed } = difference;
-  return namesChange("outdated", { added: added.filter(isData), removed: removed.filter(isData) }, run);
+  return namesChange(
+    "outdated",
+    { added: added.filter(isData), removed: removed.filter(isData) },
+    run,
+  );
 }

@@ -18,7 +18,8 @@ import type { FileStamp, FileVersion } from "./file-versions.js";
  * - `nearby`: a file of a snapshot, which a call that is not fully observed may have used.
  * - `contents`: the names of all files that a folder or glob among the arguments or `needs` stands for.
  */
-export type FileKind = "file" | "named" | "code" | "updated" | "output" | "declared" | "nearby" | "contents";
+export type FileKind =
+  "file" | "named" | "code" | "updated" | "output" | "declared" | "nearby" | "contents";
 
 /**
  * - `listing`: the entries of a folder, of which the call may have picked any. Subfolders end in a slash.

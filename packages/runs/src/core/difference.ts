@@ -138,10 +138,13 @@ function changedNames(
   now: readonly string[],
   { outputs, isIgnored }: Surroundings,
 ): Pick<Difference, "added" | "removed"> | undefined {
-  if (before.length === now.length && before.every((name, at) => name === now[at])) return undefined;
+  if (before.length === now.length && before.every((name, at) => name === now[at]))
+    return undefined;
   const onlyIn = (names: readonly string[], others: readonly string[]) => {
     const known = new Set(others);
-    return names.flatMap((name) => (known.has(name) || isIgnored(prefix + name) ? [] : prefix + name));
+    return names.flatMap((name) =>
+      known.has(name) || isIgnored(prefix + name) ? [] : prefix + name,
+    );
   };
   const added = onlyIn(now, before).filter((path) => !outputs.explainsNew(path));
   const removed = onlyIn(before, now).filter((path) => outputs.get(path) === undefined);

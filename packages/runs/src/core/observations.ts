@@ -49,6 +49,7 @@ export class Observations {
   readonly outputs = new Map<string, OutputHistory>();
   /** Files that some attempt has read. */
   readonly opened = new Set<string>();
+  readonly versions = new Set<string>();
   readonly #sharedLists = new Map<string, readonly Dependency[]>();
   readonly #persistentByProcess = new Map<string, Dependency[]>();
   readonly #commonKeys = new Set<string>();
@@ -74,6 +75,7 @@ export class Observations {
       this.#sharedLists.set(listId, entries);
       this.#addOpened(entries);
     }
+    for (const version of line.versions ?? none) this.versions.add(version);
     this.#addOpened(used);
     this.#addOpened(line.persistent ?? none);
     for (const entry of line.common ?? none) {
@@ -131,20 +133,20 @@ export class Observations {
     return false;
   }
 
-  /** Whether any attempt of this revision was not fully observed. */
-  hasGaps(revision: number): boolean {
+  /** Whether any attempt was not fully observed, in this revision or by default in any. */
+  hasGaps(revision?: number): boolean {
     for (const attempts of this.attempts.values()) {
-      if (attempts.some((one) => one.revision === revision && one.gaps.length > 0)) return true;
+      if (
+        attempts.some((one) => one.gaps.length > 0 && one.revision === (revision ?? one.revision))
+      )
+        return true;
     }
     return false;
   }
 
-  /** Yields the entries of the attempts that pass a test, and those that attempts share. */
-  *entries(isWanted: (attempt: Attempt) => boolean): Generator<Dependency> {
-    for (const attempts of this.attempts.values()) {
-      for (const attempt of attempts)
-        if (attempt.used.length > 0 && isWanted(attempt)) yield* attempt.used;
-    }
+  /** Yields the entries of all attempts. */
+  *entries(): Generator<Dependency> {
+    for (const attempts of this.attempts.values()) for (const { used } of attempts) yield* used;
     for (const entries of this.#sharedLists.values()) yield* entries;
     for (const entries of this.#persistentByProcess.values()) yield* entries;
   }

@@ -50,6 +50,8 @@ export interface AttemptLine extends CallRef {
   readonly persistent?: readonly Dependency[];
   /** What counts for all calls of the revision: modules, variables and installed software. */
   readonly common?: readonly Dependency[];
+  /** Versions that only the report shows, as in `Python 3.12.1`. */
+  readonly versions?: readonly string[];
   readonly outputs?: readonly Output[];
   readonly gaps?: readonly ObservationGap[];
   /** The outdated outputs of earlier attempts because of which this one has failed. */

@@ -1,6 +1,12 @@
 // The input and output types of `plan`, which decides which results to keep and which calls to compute. A
 // plan is accepted when it is stored with the run. Revisions number the accepted plans.
-import type { Acceptance, FileGroup, RevisionRecord, Today, ValueDependency } from "./dependency.js";
+import type {
+  Acceptance,
+  FileGroup,
+  RevisionRecord,
+  Today,
+  ValueDependency,
+} from "./dependency.js";
 import type { FileTable } from "./file-versions.js";
 import type { CallList, MatchedCalls } from "./match-calls.js";
 import type { Observations } from "./observations.js";
@@ -109,8 +115,8 @@ export interface Plan {
   readonly blockingCode: CallsByReason;
   /** The doubtful results that it would keep, which stop it too. */
   readonly doubtful: CallsByReason;
-  /** The calls that have failed on an outdated output that is still there, by its description. */
-  readonly stuck: CallsByReason;
+  /** The outdated outputs on which calls have failed, and which are still there. They stop it too. */
+  readonly stuck: readonly StaleOutput[];
   /** The kept calls that were not fully observed, and had too many files around them for a snapshot. */
   readonly unchecked: readonly number[];
   /** Why some kept results were not fully observed. */

@@ -48,7 +48,9 @@ class AcceptedChanges {
 
   toRecords(scope: Pick<Acceptance, "untilUpdate">): Omit<Acceptance, "revision">[] {
     const states = new Map([...this.#lists].flat().map(({ now }) => [keyOf(now), now]));
-    return states.size === 0 ? [] : [{ ...scope, calls: [...this.#calls], states: [...states.values()] }];
+    return states.size === 0
+      ? []
+      : [{ ...scope, calls: [...this.#calls], states: [...states.values()] }];
   }
 }
 
@@ -61,18 +63,21 @@ class Planner {
   readonly #verdicts: Verdicts;
   /** The position of each call of the map, by its number. */
   readonly #positions = new Map<number, number>();
-  readonly #reasons: Record<"outdated" | "blocking" | "blockingCode" | "doubtful" | "stuck" | "accepted", CallsByReason> = {
+  readonly #reasons: Record<
+    "outdated" | "blocking" | "blockingCode" | "doubtful" | "accepted",
+    CallsByReason
+  > = {
     outdated: new Map(),
     blocking: new Map(),
     blockingCode: new Map(),
     doubtful: new Map(),
-    stuck: new Map(),
     accepted: new Map(),
   };
   readonly #accepted = new AcceptedChanges();
   readonly #acceptedUntilUpdate = new AcceptedChanges();
   readonly #pending: number[] = [];
   readonly #unchecked: number[] = [];
+  readonly #stuck = new Set<StaleOutput>();
   readonly #gaps = new Set<string>();
   readonly #keptRevisions = new Set<number>();
   /** All file groups, and whether a pending call uses each. */
@@ -91,9 +96,11 @@ class Planner {
     for (let at = 0; at < (count ?? 0); at++) this.#positions.set(taskIdAt(calls, at), at);
     if (count === undefined) for (const id of results.keys()) this.#positions.set(id, id);
     const isActive = (id: number) => this.#positions.has(id) && !calls.returned.has(id);
-    const hasLostAttempts = !desired.isReview && [...this.#positions.keys()].some((id) => this.#mayBeLost(id));
+    const hasLostAttempts =
+      !desired.isReview && [...this.#positions.keys()].some((id) => this.#mayBeLost(id));
     this.#outputs = new RunOutputs(evidence.observations, isActive, hasLostAttempts);
-    const groupsOf = (id: number) => (this.#positions.has(id) ? groupsAt(this.#positions.get(id) as number) : []);
+    const groupsOf = (id: number) =>
+      this.#positions.has(id) ? groupsAt(this.#positions.get(id) as number) : [];
     const missingOf = (id: number) => desired.missingProducts.get(this.#positions.get(id) ?? -1);
     const reason = code.change ?? "made by an earlier version of the code";
     this.#verdicts = new Verdicts(evidence, {
@@ -118,7 +125,8 @@ class Planner {
     for (const [id, at] of this.#positions) {
       const isKept = this.#keepsResult(id);
       if (!isKept && count !== undefined) this.#pending.push(id);
-      for (const group of groupsAt(at)) this.#groups.set(group, !isKept || this.#groups.get(group) === true);
+      for (const group of groupsAt(at))
+        this.#groups.set(group, !isKept || this.#groups.get(group) === true);
     }
     const { newVersions, hasOtherFiles } = this.#newVersions();
     // A generator may have calls left.
@@ -126,7 +134,10 @@ class Planner {
     const staleOutputs = hasCalls ? this.#staleOutputs() : [];
     // What counts for all calls of a revision must be the same for all of them.
     const hasOtherSettings =
-      hasCalls && (code.change !== undefined || this.#hasSnapshot() || this.#verdicts.hasOtherSettings(revision));
+      hasCalls &&
+      (code.change !== undefined ||
+        this.#hasSnapshot() ||
+        this.#verdicts.hasOtherSettings(revision));
     return {
       ...this.#reasons,
       kept: (count ?? 0) - this.#pending.length,
@@ -134,9 +145,13 @@ class Planner {
       unfinished: this.#unfinishedCount,
       removed: calls.dropped.length,
       unchecked: this.#unchecked,
+      stuck: [...this.#stuck],
       gaps: this.#gaps,
       staleOutputs,
-      acceptances: [...this.#accepted.toRecords({}), ...this.#acceptedUntilUpdate.toRecords({ untilUpdate: true })],
+      acceptances: [
+        ...this.#accepted.toRecords({}),
+        ...this.#acceptedUntilUpdate.toRecords({ untilUpdate: true }),
+      ],
       keptRevisions: this.#keptRevisions,
       pending: this.#pending,
       forced: [...this.#forced].filter(([id, from]) => (results.get(id)?.revision ?? -1) < from),
@@ -168,7 +183,11 @@ class Planner {
     const findings = this.#verdicts.of(subject);
     // Nothing is lost by computing a call whose result nobody sees.
     const isUndecided = wasValid && !calls.returned.has(id);
-    const reason = this.#forcedReason(subject, result, findings) ?? this.#reasonToCompute(findings, isUndecided);
+    const isUnchecked = this.#desired.redoesDoubtful && this.#verdicts.isUnchecked(subject);
+    const reason =
+      this.#forcedReason(subject, result, findings) ??
+      this.#reasonToCompute(findings, isUndecided) ??
+      (isUnchecked ? "too many files to check" : undefined);
     if (wasValid !== (reason === undefined)) this.#changesResults = true;
     if (reason === undefined) this.#keep(subject, findings);
     else addTo(this.#reasons.outdated, reason, id);
@@ -182,7 +201,11 @@ class Planner {
     const overwritten = calls.returned.has(id) ? this.#overwrittenOutput(id, revision) : undefined;
     // If the journal overstates the result's revision, later plans could not detect a change.
     const hiddenChange = revision < result.revision ? findings[0]?.reason : undefined;
-    const reason = redo.has(id) ? "asked for" : overwritten ? `${shown(overwritten)} was overwritten` : hiddenChange;
+    const reason = redo.has(id)
+      ? "asked for"
+      : overwritten
+        ? `${shown(overwritten)} was overwritten`
+        : hiddenChange;
     if (reason !== undefined) this.#force(id);
     return reason;
   }
@@ -197,7 +220,9 @@ class Planner {
     const attempts = this.#current.evidence.observations.of(id, revision);
     const isOverwritten = (path: string) =>
       !this.#outputs.isShared(path) &&
-      this.#outputs.get(path)?.writers.some(({ attempt }) => attempt.revision > revision && attempt.id !== id);
+      this.#outputs
+        .get(path)
+        ?.writers.some(({ attempt }) => attempt.revision > revision && attempt.id !== id);
     return attempts
       .flatMap(({ outputs }) => outputs)
       .find(([path, how]) => how === "made" && isOverwritten(path))?.[0];
@@ -236,7 +261,11 @@ class Planner {
       return;
     }
     const { blocking, blockingCode, doubtful } = this.#reasons;
-    addTo(outdated.length === 0 ? doubtful : first.of === "data" ? blocking : blockingCode, first.reason, id);
+    addTo(
+      outdated.length === 0 ? doubtful : first.of === "data" ? blocking : blockingCode,
+      first.reason,
+      id,
+    );
   }
 
   #accept(id: number, finding: Finding): void {
@@ -254,7 +283,7 @@ class Planner {
 
   /** Finds the outputs that the pending calls must not build on, and the calls that are known to do so. */
   #staleOutputs(): StaleOutput[] {
-    const { accepts, shown } = this.#desired;
+    const { accepts } = this.#desired;
     const { evidence, results } = this.#current;
     const stale = new Map(this.#verdicts.staleOutputs().map((one) => [one.path, one]));
     for (const [path, { findings, maker }] of stale) {
@@ -267,17 +296,19 @@ class Planner {
       const attempts = evidence.observations.attempts.get(id) ?? [];
       const lastRevision = Math.max(...attempts.map(({ revision }) => revision));
       const paths = attempts.flatMap((one) => (one.revision === lastRevision ? one.stale : []));
-      for (const { path, maker, reason, findings } of new Set(paths.flatMap((one) => stale.get(one) ?? []))) {
-        if (accepts === "nothing") {
-          addTo(this.#reasons.stuck, `${shown(path)} was made before this change: ${reason}`, id);
-          continue;
+      for (const output of new Set(paths.flatMap((one) => stale.get(one) ?? []))) {
+        const { path, maker, findings } = output;
+        if (accepts === "nothing") this.#stuck.add(output);
+        else acceptedPaths.add(path);
+        for (const one of accepts === "nothing" ? [] : findings) {
+          for (const call of new Set([id, maker])) this.#accept(call, one);
         }
-        acceptedPaths.add(path);
-        for (const one of findings) for (const call of new Set([id, maker])) this.#accept(call, one);
       }
     }
     const acceptedMakers = new Set([...acceptedPaths].map((path) => stale.get(path)?.maker));
-    return [...stale.values()].flatMap(({ findings: _, ...one }) => (acceptedMakers.has(one.maker) ? [] : one));
+    return [...stale.values()].flatMap(({ findings: _, ...one }) =>
+      acceptedMakers.has(one.maker) ? [] : one,
+    );
   }
 
   #newVersions(): Pick<Plan, "newVersions"> & { hasOtherFiles: boolean } {
@@ -294,7 +325,8 @@ class Planner {
         // Do not start tracking a file that appeared after the calls naming it were planned. Those calls
         // probably wrote it.
         const isFirst =
-          latest === undefined && (hasNoFileTable || listing !== undefined || /needed|mentioned/.test(kind));
+          latest === undefined &&
+          (hasNoFileTable || listing !== undefined || /needed|mentioned/.test(kind));
         if (isPending || isFirst) newVersions.add(path);
         if (isPending && latest !== undefined) hasOtherFiles = true;
       }

@@ -74,10 +74,13 @@ export class RunOutputs {
     const writers = history.writers
       .filter(({ attempt }) => attempt.id !== wholeRun && attempt !== reader)
       .filter(({ attempt }) => attempt.revision <= (reader?.revision ?? Infinity))
-      .sort((a, b) => a.attempt.revision - b.attempt.revision || a.attempt.endedMs - b.attempt.endedMs);
+      .sort(
+        (a, b) => a.attempt.revision - b.attempt.revision || a.attempt.endedMs - b.attempt.endedMs,
+      );
     const start = writers.findLastIndex(({ how }) => how !== "updated");
     const { how, attempt } = writers[start] ?? {};
-    const isMade = how === "made" || (how === "folder" && this.#onlyWriterBelow(path) === attempt?.id);
+    const isMade =
+      how === "made" || (how === "folder" && this.#onlyWriterBelow(path) === attempt?.id);
     return isMade ? writers.slice(start).map((one) => one.attempt) : [];
   }
 
@@ -99,7 +102,11 @@ export class RunOutputs {
       const writersBelow = new Map<string, number>();
       for (const [path, { writers }] of this.#outputs) {
         for (const { id } of writers.map(({ attempt }) => attempt)) {
-          for (let one = folderOf(path); id !== wholeRun && this.#outputs.has(one); one = folderOf(one))
+          for (
+            let one = folderOf(path);
+            id !== wholeRun && this.#outputs.has(one);
+            one = folderOf(one)
+          )
             writersBelow.set(one, (writersBelow.get(one) ?? id) === id ? id : Number.NaN);
         }
       }

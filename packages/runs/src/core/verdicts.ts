@@ -116,7 +116,8 @@ export class Verdicts {
   isUnchecked(result: Subject): boolean {
     const { snapshot } = this.#recordOf(result.revision) ?? {};
     if (snapshot === undefined || snapshot.files !== undefined) return false;
-    if (result.revision <= this.#evidence.earlierUntil || this.gapsOf(result).length === 0) return false;
+    if (result.revision <= this.#evidence.earlierUntil || this.gapsOf(result).length === 0)
+      return false;
     return !this.#map.groupsOf(result.id).some(({ kind }) => kind === "needed");
   }
 
@@ -153,7 +154,12 @@ export class Verdicts {
   }
 
   /** @param acceptedFor - the call whose acceptances apply, also to the attempts that it builds on */
-  #withSources(subject: Subject, attempts: readonly Attempt[], acceptedFor: number, isSource = false) {
+  #withSources(
+    subject: Subject,
+    attempts: readonly Attempt[],
+    acceptedFor: number,
+    isSource = false,
+  ) {
     const findings = this.#judge(subject, attempts, { acceptedFor, isSource });
     if (attempts.length === 0 || this.#evidence.observations.outputs.size === 0) return findings;
     const visited = new Set(attempts);
@@ -200,7 +206,8 @@ export class Verdicts {
       isFullyObserved: !hasGaps && !isEarlier,
       reads: () => (reads ??= this.#readsOf(attempts)),
       hasOwnVersion: (path) =>
-        inquiry.reads().has(path) || attempts.some(({ used }) => used.some(([kind, name]) => kind === "named" && name === path)),
+        inquiry.reads().has(path) ||
+        attempts.some(({ used }) => used.some(([kind, name]) => kind === "named" && name === path)),
     };
     for (const attempt of attempts) this.#judgeObserved(attempt, inquiry, isSource);
     // An earlier release observed the files that calls read, but not their listings.
@@ -213,7 +220,8 @@ export class Verdicts {
     }
     if (hasGaps || isEarlier) this.#judgeSnapshot(inquiry, { isEarlier, hasGaps, isSource });
     const { findings } = inquiry;
-    if (!findings.some(({ isLoss }) => isLoss) || !this.#isAllGone(attempts, inquiry)) return findings;
+    if (!findings.some(({ isLoss }) => isLoss) || !this.#isAllGone(attempts, inquiry))
+      return findings;
     // The inputs of a call may be cleared away once its outputs exist, which are no worse for it.
     if (isSource) return findings.filter(({ isLoss }) => !isLoss);
     return findings.map((one) => (one.isLoss ? { ...one, verdict: "doubtful" } : one));
@@ -226,7 +234,8 @@ export class Verdicts {
     const rule = (one: Difference) => {
       const [kind, name] = one.before;
       // Scripts count through the code's hash.
-      if (scripts.has(name) || (isIgnored(name) && kind !== "declared" && !isNamed(name))) return undefined;
+      if (scripts.has(name) || (isIgnored(name) && kind !== "declared" && !isNamed(name)))
+        return undefined;
       if (isSource && (kind === "output" || kind === "declared")) return undefined;
       if (kind !== "named") return observedChange(one, inquiry, this.#run);
       const group = inquiry.groups.find(({ files }) => files.includes(name));
@@ -274,15 +283,22 @@ export class Verdicts {
   #judgeRevision({ revision, codeHash }: Subject, inquiry: Inquiry): void {
     const { version, reason } = this.#map.code;
     const rule = (one: Difference) =>
-      this.#evidence.scripts.has(one.before[1]) ? undefined : observedChange(one, inquiry, this.#run);
+      this.#evidence.scripts.has(one.before[1])
+        ? undefined
+        : observedChange(one, inquiry, this.#run);
     this.#add(this.#compareOnce(this.#commonEntries(revision), inquiry), inquiry, rule);
     if (codeHash === undefined) return;
     if (codeHash === version) {
       this.#add(this.#compareOnce(this.#newSettings(revision), inquiry), inquiry, rule);
       return;
     }
-    const entries = getOrInsert(this.#lists, codeHash, () => [["version", "", codeHash]]);
-    this.#add(this.#compareOnce(entries, inquiry), inquiry, () => ({ verdict: "outdated", reason }));
+    const entries = getOrInsert(this.#lists, codeHash, (): Dependency[] => [
+      ["version", "", codeHash],
+    ]);
+    this.#add(this.#compareOnce(entries, inquiry), inquiry, () => ({
+      verdict: "outdated",
+      reason,
+    }));
   }
 
   #commonEntries(revision: number): readonly Dependency[] {
@@ -297,13 +313,19 @@ export class Verdicts {
     return getOrInsert(this.#lists, `new ${revision}`, () => {
       const known = this.#recordOf(revision)?.settings.map(keyOf);
       return this.#evidence.settings.flatMap(([kind, name]): Dependency[] =>
-        kind === "variable" && known?.includes(`${kind} ${name}`) === false ? [[kind, name, ""]] : [],
+        kind === "variable" && known?.includes(`${kind} ${name}`) === false
+          ? [[kind, name, ""]]
+          : [],
       );
     });
   }
 
-  #judgeSnapshot(inquiry: Inquiry, { isEarlier, hasGaps, isSource }: Record<string, boolean>): void {
-    const { observations, listing, cwd, scripts, codeData, isKnownInput, isIgnored } = this.#evidence;
+  #judgeSnapshot(
+    inquiry: Inquiry,
+    { isEarlier, hasGaps, isSource }: Record<string, boolean>,
+  ): void {
+    const { observations, listing, cwd, scripts, codeData, isKnownInput, isIgnored } =
+      this.#evidence;
     const { outputs } = this.#map;
     const snapshot = this.#recordOf(inquiry.recorder.revision)?.snapshot;
     if (snapshot === undefined) return;
@@ -313,18 +335,29 @@ export class Verdicts {
           if (scripts.has(path) || codeData.has(path) || isIgnored(path)) return false;
           return !isEarlier || (!isKnownInput(path) && (hasGaps || isAbsent(stamp)));
         });
-      const key = getOrInsert(this.#lists, `nearby ${inquiry.recorder.revision} ${hasGaps}`, entries);
+      const key = getOrInsert(
+        this.#lists,
+        `nearby ${inquiry.recorder.revision} ${hasGaps}`,
+        entries,
+      );
       this.#add(this.#compareOnce(key, inquiry), inquiry, (one) => {
         const [, path] = one.before;
         if (inquiry.reads().has(path)) return undefined;
         const change = fileChange("doubtful", one, this.#run);
         if (!snapshot.changed?.includes(path)) return change;
-        return { ...change, reason: `${change.reason} while unobserved calls ran, and is no declared output` };
+        return {
+          ...change,
+          reason: `${change.reason} while unobserved calls ran, and is no declared output`,
+        };
       });
     }
     if (isSource || isEarlier) return;
     const entries = getOrInsert(this.#lists, "unattributed", () =>
-      observations.unattributed.map((path) => ["output", path, outputs.get(path)?.stamp ?? absentFile]),
+      observations.unattributed.map((path) => [
+        "output",
+        path,
+        outputs.get(path)?.stamp ?? absentFile,
+      ]),
     );
     this.#add(this.#compareOnce(entries, inquiry), inquiry, (one) =>
       isIgnored(one.before[1]) ? undefined : observedChange(one, inquiry, this.#run),
@@ -339,7 +372,10 @@ export class Verdicts {
   #entriesOf(attempts: readonly Attempt[]): Dependency[] {
     const { observations } = this.#evidence;
     return attempts
-      .flatMap((one) => [...observations.listsOf(one), one.persistent.slice(0, one.persistentCount)])
+      .flatMap((one) => [
+        ...observations.listsOf(one),
+        one.persistent.slice(0, one.persistentCount),
+      ])
       .flat();
   }
 
@@ -350,7 +386,8 @@ export class Verdicts {
       if (isRead(entry)) paths.add(path);
       else if (kind !== "listing") continue;
       let folder = kind === "listing" ? path : folderOf(path);
-      for (; folder !== "" && !paths.has(`${folder}/`); folder = folderOf(folder)) paths.add(`${folder}/`);
+      for (; folder !== "" && !paths.has(`${folder}/`); folder = folderOf(folder))
+        paths.add(`${folder}/`);
     }
     return paths;
   }
@@ -371,7 +408,9 @@ export class Verdicts {
     for (const entry of entries) {
       const found = difference(entry, by, this.#surroundings);
       if (found === undefined) continue;
-      const others = this.#acceptedStates(entry, accepted).map((one) => difference(one, by, this.#surroundings));
+      const others = this.#acceptedStates(entry, accepted).map((one) =>
+        difference(one, by, this.#surroundings),
+      );
       if (others.includes(undefined)) continue;
       // Name only what is new since the user was last asked.
       const { added, removed } = others.at(-1) ?? found;

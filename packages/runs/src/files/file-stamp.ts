@@ -33,7 +33,8 @@ export function stampOf(path: string): FileStamp | undefined {
 export function visibleNames(folder: string): string[] {
   const entries = orElse(() => entriesIn(folder), []).filter(({ name }) => !isToolState(name));
   const isFolder = (entry: FolderEntry) =>
-    entry.isDirectory() || (entry.isSymbolicLink() && statOf(join(folder, entry.name))?.isDirectory());
+    entry.isDirectory() ||
+    (entry.isSymbolicLink() && statOf(join(folder, entry.name))?.isDirectory());
   return entries.map((entry) => (isFolder(entry) ? `${entry.name}/` : entry.name)).sort();
 }
 

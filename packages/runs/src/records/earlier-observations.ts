@@ -3,12 +3,18 @@
 import type { Dependency } from "../core/dependency.js";
 import { isIncidental } from "../core/file-names.js";
 import { type FileStamp, isAbsent, unknownFile } from "../core/file-versions.js";
-import { type AttemptLine, type ObservedLine, type Output, wholeRun } from "../core/observed-lines.js";
+import {
+  type AttemptLine,
+  type ObservedLine,
+  type Output,
+  wholeRun,
+} from "../core/observed-lines.js";
 
 /** `rewritten` means that the call changed the file afterwards, and that the version is the one it left. */
 type EarlierRead = readonly [path: string, version: FileStamp, how?: "native" | "rewritten"];
 
-export interface EarlierLine extends Pick<AttemptLine, "i" | "revision" | "state" | "cwd" | "process" | "gaps"> {
+export interface EarlierLine
+  extends Pick<AttemptLine, "i" | "revision" | "state" | "cwd" | "process" | "gaps"> {
   /** Files among the arguments, as they were when the call started. */
   readonly named?: readonly EarlierRead[];
   readonly reads?: readonly EarlierRead[];
@@ -51,14 +57,17 @@ function commonEntries({ modules = [], environment }: EarlierLine): Dependency[]
 
 export function convertLines(lines: readonly EarlierLine[], resultCount: number): AttemptLine[] {
   // Those releases took a file that changed during its call for an output if that happened to most calls.
-  const touchingCalls = new Set(lines.flatMap(({ i, changed, appeared }) => (changed || appeared ? i : [])));
+  const touchingCalls = new Set(
+    lines.flatMap(({ i, changed, appeared }) => (changed || appeared ? i : [])),
+  );
   const areChangesOutputs = 2 * touchingCalls.size > resultCount;
   const lastFiles = new Map<number, readonly string[]>();
   return lines.map((line) => {
     const { i, revision, state, cwd, process, reads = [], wrote = [], fileCount } = line;
     const rewritten = new Set(reads.flatMap(([path, , how]) => (how === "rewritten" ? path : [])));
     const made = new Set(wrote.slice(0, fileCount ?? 0).filter((path) => !rewritten.has(path)));
-    const changed = i === wholeRun || (areChangesOutputs && i !== anyEditor) ? (line.changed ?? []) : [];
+    const changed =
+      i === wholeRun || (areChangesOutputs && i !== anyEditor) ? (line.changed ?? []) : [];
     const outputs = [...wrote, ...(line.appeared ?? []), ...changed].map(
       (path): Output => [path, made.has(path) ? "made" : "updated"],
     );
@@ -67,12 +76,34 @@ export function convertLines(lines: readonly EarlierLine[], resultCount: number)
     if (made.size > 0) lastFiles.set(i, [...made]);
     const readPaths = new Set(reads.map(([path]) => path));
     const used = [
-      ...[...reads, ...(line.named ?? []).filter(([path]) => !readPaths.has(path))].map(toDependency),
+      ...[...reads, ...(line.named ?? []).filter(([path]) => !readPaths.has(path))].map(
+        toDependency,
+      ),
       ...found.map((path): Dependency => ["path", path, "file"]),
-      ...[...made].flatMap((path): Dependency[] => (isIncidental(path) ? [] : [["output", path, unknownFile]])),
+      ...[...made].flatMap((path): Dependency[] =>
+        isIncidental(path) ? [] : [["output", path, unknownFile]],
+      ),
     ];
     const persistent = (line.lasting ?? []).map(toDependency);
     const common = commonEntries(line);
-    return { i: Math.max(i, wholeRun), revision, state, cwd, t: 0, process, used, persistent, common, outputs };
+    const { environment } = line;
+    const versions = environment
+      ? Object.entries({ Python: environment.version, ...environment.packages }).map((pair) =>
+          pair.join(" "),
+        )
+      : [];
+    return {
+      i: Math.max(i, wholeRun),
+      revision,
+      state,
+      cwd,
+      t: 0,
+      process,
+      used,
+      persistent,
+      common,
+      versions,
+      outputs,
+    };
   });
 }

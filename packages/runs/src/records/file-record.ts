@@ -3,7 +3,12 @@
 // Which call names which file is derived from its arguments, not stored.
 
 import { readTextNow } from "@acme/runtime/files";
-import { type Acceptance, moveDependency, type RevisionRecord, type Snapshot } from "../core/dependency.js";
+import {
+  type Acceptance,
+  moveDependency,
+  type RevisionRecord,
+  type Snapshot,
+} from "../core/dependency.js";
 import {
   type FileEntries,
   type FileStamp,
@@ -26,6 +31,10 @@ export interface WatchedFiles {
   readonly observedSinceMs?: number | undefined;
   /** Set if the user has turned that observation off for the accepted plan. */
   readonly isObservingOff?: true | undefined;
+  /** Whether some of the plan's calls are expected not to be fully observed. Undefined if it has no calls. */
+  readonly expectsGaps?: boolean | undefined;
+  /** When they started. */
+  readonly startedMs?: number | undefined;
   /** Identifies the submitting machine, whose temporary files and local disks count. */
   readonly machine?: string | undefined;
   /** Its PATH, unless the calls set their own. */
@@ -63,7 +72,7 @@ export class FileRecord {
   inputFiles: NonNullable<StoredRecord["inputFiles"]>;
   /** True if the run is new, or was started by a release that recorded no files. */
   readonly isFirst: boolean;
-  /** Undefined if the calls did not watch their files, as on Dask workers or in older releases. */
+  /** Undefined before the first plan, and in some runs of earlier releases. */
   watched: WatchedFiles | undefined;
   readonly #cwd: string;
   #savedMetadata: string;
@@ -89,10 +98,14 @@ export class FileRecord {
     const moved = move ?? ((path: string) => path);
     const revisions = (stored?.revisions ?? []).filter((one) => one.revision <= revision);
     this.revisions = new Map(
-      revisions.map((one) => [one.revision, move && one.snapshot ? { ...one, snapshot: moveSnapshot(one.snapshot, move) } : one]),
+      revisions.map((one) => [
+        one.revision,
+        move && one.snapshot ? { ...one, snapshot: moveSnapshot(one.snapshot, move) } : one,
+      ]),
     );
-    this.acceptances = (stored?.acceptances ?? readEarlierAcceptances(acceptedEntries)).map((one) =>
-      move ? { ...one, states: one.states.map((entry) => moveDependency(entry, move)) } : one,
+    this.acceptances = (stored?.acceptances ?? readEarlierAcceptances(acceptedEntries)).map(
+      (one) =>
+        move ? { ...one, states: one.states.map((entry) => moveDependency(entry, move)) } : one,
     );
     this.inputFiles = (stored?.inputFiles ?? []).map(([path, sha256]) => [moved(path), sha256]);
     this.isFirst = stored === undefined;

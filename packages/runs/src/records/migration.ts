@@ -29,7 +29,12 @@ export const lastEarlierRevision = (run: RunFile): number =>
 export function migratedRun(run: RunFile): RunFile {
   if (run.schema === currentSchema) return run;
   const { revision = 0 } = run;
-  return { ...run, schema: currentSchema, earlierUntil: revision, ...(isOlderRun(run) && { migratedAt: revision }) };
+  return {
+    ...run,
+    schema: currentSchema,
+    earlierUntil: revision,
+    ...(isOlderRun(run) && { migratedAt: revision }),
+  };
 }
 
 /**
@@ -66,8 +71,12 @@ export const readEarlierAcceptances = (entries: FileEntries): Acceptance[] =>
     versions.flatMap((version, at): Acceptance[] => {
       const { from = 0, isHarmless } = version as typeof version & { isHarmless?: boolean };
       // A result from before a version that was not accepted is outdated by that one.
-      const isFirstChange = versions.slice(1, at).every((one) => "isHarmless" in one || one.from === undefined);
-      return isHarmless && isFirstChange ? [{ revision: from - 1, states: [["file", path, version]] }] : [];
+      const isFirstChange = versions
+        .slice(1, at)
+        .every((one) => "isHarmless" in one || one.from === undefined);
+      return isHarmless && isFirstChange
+        ? [{ revision: from - 1, states: [["file", path, version]] }]
+        : [];
     }),
   );
 

@@ -44,7 +44,8 @@ export async function readObservations(
       if (++lineCount % rerunLimits.linesPerTurn === 0) await nextTurn();
     }
   }
-  for (const line of convertLines(earlierLines, resultCount)) observations.add(relocateLine(line, moveFrom));
+  for (const line of convertLines(earlierLines, resultCount))
+    observations.add(relocateLine(line, moveFrom));
   const earlierGaps = new Set(earlierLines.flatMap(({ gaps, revision }) => (gaps ? revision : [])));
   return { observations, earlierGaps };
 }

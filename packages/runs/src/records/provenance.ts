@@ -110,6 +110,8 @@ interface SessionRecord {
   readonly start: SessionStart;
   readonly where: SessionLocation | undefined;
   readonly options: unknown;
+  /** The changes despite which the user has kept results, with the numbers of their calls. */
+  readonly accepted?: readonly { readonly change: string; readonly calls: readonly number[] }[];
   readonly codeHash: string;
   /** The number of results that already existed when the session started. */
   readonly found: number;

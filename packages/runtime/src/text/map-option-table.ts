@@ -350,8 +350,8 @@ const reruns = {
   redo: {
     target: "resume",
     flag: "--redo <calls>",
-    help: "recompute the calls with these numbers, as 3,7",
-    parse: "counts",
+    help: "recompute the calls with these numbers, as 3,7, or all doubtful results: doubtful",
+    parse: "calls",
     python: "redo",
   },
   acceptNewCode: {
@@ -359,6 +359,12 @@ const reruns = {
     flag: "--accept-new-code",
     help: "keep existing results although the function has changed",
     python: "accept_new_code",
+  },
+  acceptChanges: {
+    target: "resume",
+    flag: "--accept-changes",
+    help: "keep the results that a change would otherwise stop for, and do not ask again",
+    python: "accept_changes",
   },
 } satisfies Group;
 
@@ -388,6 +394,7 @@ const withoutFlag = {
   onProgress: {},
   handleSignals: {},
   inputWarnings: {},
+  inputFiles: {},
   keepsJobs: {},
 } satisfies Group;
 

@@ -30,8 +30,8 @@ export interface MapOption {
   readonly flag?: string;
   /** The flag's line in `--help`. */
   readonly help?: string;
-  /** How the flag's text is converted. `"names"` and `"counts"` split at commas. Default: not at all. */
-  readonly parse?: "count" | "counts" | "names" | "repeatable" | "seconds";
+  /** How the flag's text is converted. `"names"` and `"calls"` split at commas. Default: not at all. */
+  readonly parse?: "count" | "calls" | "names" | "repeatable" | "seconds";
   /** The allowed values of the flag, and of the check `"choice"`. */
   readonly choices?: readonly string[];
   /** The value of the flag if it is not given. */

@@ -30,6 +30,8 @@ const flags: Record<string, string> = { exitCodes: "--exit-codes", jobExtra: "--
 
 /** The Python spelling of each flag. The entries written out here are those that need more than the keyword. */
 const keywords: Record<string, string> = {
+  "--accept-changes": "accept_changes=True",
+  "--redo doubtful": 'redo="doubtful"',
   "--accept-new-code": "accept_new_code=True",
   "--allocation": "allocation=True",
   "--dry-run": "plan()",

@@ -265,7 +265,15 @@ function createRequest(
   { thenCommand, coordinatorOptions }: DetachOnlyOptions,
 ): Omit<DetachRequest, "module"> {
   // Leave out the options that have already been applied or are stored with the run.
-  const { resume, inputWarnings, attributes, resultShape, cleanupThresholdDays, ...rest } = options;
+  const {
+    resume,
+    inputWarnings,
+    inputFiles,
+    attributes,
+    resultShape,
+    cleanupThresholdDays,
+    ...rest
+  } = options;
   return {
     ...run,
     thenCommand,

@@ -154,6 +154,21 @@ export class CodeChangedError extends AcmeError {
   }
 }
 
+/** Thrown when something has changed that the calls of existing results may have used. */
+export class DoubtfulResultsError extends AcmeError {
+  readonly code = "RESULTS_DOUBTFUL";
+  /** Path of the run folder. */
+  readonly path: string;
+  /** What has changed, with the `taskId`s of the calls that it concerns. */
+  readonly changes: readonly { readonly reason: string; readonly calls: readonly number[] }[];
+
+  constructor(path: string, changes: DoubtfulResultsError["changes"], description: string) {
+    super(`in ${path}, ${description}`);
+    this.path = path;
+    this.changes = changes;
+  }
+}
+
 /** Thrown when workers cannot write to the output folder, usually because it is not on a shared file system. */
 export class FolderNotSharedError extends AcmeError {
   readonly code = "FOLDER_NOT_SHARED";

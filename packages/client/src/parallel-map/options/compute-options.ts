@@ -168,6 +168,8 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
   readonly keepsJobs?: boolean | undefined;
   /** @internal Warnings from when `acme map` read the inputs. They are stored with the run. */
   readonly inputWarnings?: readonly string[] | undefined;
+  /** @internal The tables and lists from which `acme map` read the inputs, as absolute paths. */
+  readonly inputFiles?: readonly string[] | undefined;
   /** Whether to print status messages and a progress bar to stderr; default true. */
   readonly progress?: boolean | undefined;
   /** Whether to prompt on a terminal after a dry run or when jobs start late; default true. Prompts time out. */
@@ -331,12 +333,17 @@ export interface ResumeOptions {
   readonly update?: boolean | undefined;
   /** Whether to only print what `update` would do, and resolve without results. */
   readonly plan?: boolean | undefined;
-  /** The `taskId`s of calls to recompute even if they are up to date. */
-  readonly redo?: readonly number[] | undefined;
-  /** @internal With `update` or `plan`: keeps results with a warning if only a newly found file has changed. */
+  /** The `taskId`s of calls to recompute even if they are up to date, or `"doubtful"` for all doubtful results. */
+  readonly redo?: readonly number[] | "doubtful" | undefined;
+  /**
+   * Whether to keep the results that would otherwise stop the map, and to record today's state for them. With
+   * `update`, those are the doubtful results, and without it the outdated ones too.
+   */
+  readonly acceptChanges?: boolean | undefined;
+  /** @internal With `update` or `plan`: the inputs may differ, but other changes count as in a plain resume. */
   readonly isRepeat?: boolean | undefined;
-  /** @internal Outdates a program's result if all files that it wrote are gone, because a later job needs them. */
-  readonly needsOutputs?: boolean | undefined;
+  /** @internal Computes the doubtful results, because nobody is there to decide about them. */
+  readonly isUnattended?: boolean | undefined;
 }
 
 /** How the results of a map are stored; see {@link ComputeMapOptions.output}. */

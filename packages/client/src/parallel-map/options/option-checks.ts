@@ -29,10 +29,9 @@ function isMemorySize(value: unknown): boolean {
 }
 
 function isResumeOptions(value: unknown): boolean {
-  const { update = false, plan = false, redo = [] } = (value ?? {}) as Record<string, unknown>;
-  return (
-    isBoolean(update) && isBoolean(plan) && Array.isArray(redo) && redo.every(Number.isSafeInteger)
-  );
+  const { update, plan, acceptChanges, redo = [] } = (value ?? {}) as Record<string, unknown>;
+  const isRedo = redo === "doubtful" || (Array.isArray(redo) && redo.every(Number.isSafeInteger));
+  return isRedo && [update, plan, acceptChanges].every((one) => isBoolean(one ?? false));
 }
 
 const checks: Readonly<Record<Exclude<OptionCheck, "choice">, Check>> = {
@@ -58,7 +57,7 @@ const checks: Readonly<Record<Exclude<OptionCheck, "choice">, Check>> = {
   resume: {
     isValid: isResumeOptions,
     expected:
-      "{ update, plan, acceptNewCode } as true or false, and redo as a list of whole numbers",
+      '{ update, plan, acceptNewCode, acceptChanges } as true or false, and redo as whole numbers or "doubtful"',
   },
   seconds: {
     isValid: (value) => Number.isFinite(value) && Number(value) >= 0,

@@ -18,7 +18,8 @@ import { shellMentions } from "./shell-scripts.js";
 const indexMark = "\u0002";
 const wildcard = /[*?]|\[.+\]/;
 /** The arguments of these commands are not inputs. */
-const nonInputCommands = /^(?:rm|rmdir|touch|chmod|module|ml|expr|let|tr|tee|mktemp|df|du|conda)$/;
+const nonInputCommands =
+  /^(?:rm|mkdir|rmdir|touch|chmod|module|ml|expr|let|tr|tee|mktemp|df|du|conda)$/;
 
 interface ScriptLocation {
   readonly path: string;
@@ -86,8 +87,6 @@ export function readBatchScript(
     written: [...outputs].map((one) =>
       tinyglobby().escapePath(one).replaceAll(indexMark, "+([0-9])"),
     ),
-    created: collector.resolvePaths(collector.created),
-    unresolved: collector.unresolvedWords(),
   };
   return { files, texts };
 }
@@ -96,7 +95,6 @@ export function readBatchScript(
 class ScriptPathCollector {
   readonly inputs = new Set<string>();
   readonly outputs = new Set<string>();
-  readonly created = new Set<string>();
   readonly scripts = new Set<string>();
   readonly sourced = new Set<string>();
   /** The working directory, and every folder that the script changes to. */
@@ -148,10 +146,6 @@ class ScriptPathCollector {
       for (const folder of this.resolvePaths(args).filter(isFolder)) this.folders.add(folder);
     } else if (name === "source" || name === ".") {
       for (const path of this.resolvePaths(args.slice(0, 1)).filter(isFile)) this.#source(path);
-    } else if (name === "mkdir") {
-      // Of `out/$sample`, only the parent is known.
-      for (const word of args)
-        this.created.add(word.replace(new RegExp(`[^/]*${runtimeMarker}.*`), ""));
     } else if (name === "ls" && args.every((word) => word.startsWith("-"))) {
       this.inputs.add(`${[...this.folders].at(-1)}/*`);
     } else if (name === "find") {
@@ -164,12 +158,6 @@ class ScriptPathCollector {
     } else if (!nonInputCommands.test(name)) {
       for (const word of words) this.inputs.add(word).add(word.slice(word.indexOf("=") + 1));
     }
-  }
-
-  unresolvedWords(): string[] {
-    return [...this.inputs]
-      .filter((word) => isUnwatchedPath(word) && !this.outputs.has(word))
-      .map((word) => word.replaceAll(runtimeMarker, "…").replaceAll(indexMark, "{index}"));
   }
 
   /** Returns the folders to which a word may be relative. Only a single, unconditional `cd` is certain. */
@@ -198,12 +186,6 @@ class ScriptPathCollector {
       );
     return [...new Set(paths)].filter((path) => !isInstalled(path, this.#cwd));
   }
-}
-
-/** Whether a word looks like a computed file name, or like a glob that contains the index. */
-function isUnwatchedPath(word: string): boolean {
-  if (word.includes(runtimeMarker)) return /^[^\s=:]*\.[a-z]\w*$/i.test(word);
-  return word.includes(indexMark) && /^[^\s=:]*\*[^\s=:]*$/.test(word);
 }
 
 /** A glob that ends in a slash matches only folders. */

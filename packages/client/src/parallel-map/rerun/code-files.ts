@@ -15,8 +15,6 @@ import { isStorableModule } from "./stored-code.js";
 export interface CodeFiles {
   /** Scripts, programs and modules. They are part of the `code_hash`. */
   readonly scripts: readonly string[];
-  /** The scripts that only other scripts refer to. After an edit to these, a run can be resumed without `update`. */
-  readonly sourced: readonly string[];
   /** The scripts that the program itself writes. Calls must not wait when these change. */
   readonly rewritten?: readonly string[];
   /** Other files that the code mentions. Calls may write to them, for example to a log. */
@@ -33,7 +31,6 @@ export interface CodeFiles {
 
 export const noCodeFiles: CodeFiles = {
   scripts: [],
-  sourced: [],
   data: [],
   folders: [],
   modules: [],

@@ -26,23 +26,16 @@ interface CodeRequest {
   readonly cwd: string;
   readonly record: FileRecord;
   readonly survey: FileSurvey;
-  /**
-   * Whether the user has decided what happens to older results, by requesting an update or accepting the
-   * new code.
-   */
-  readonly isDecided: boolean;
 }
 
 export interface ComparedCode {
   readonly ofPlan: DesiredState["code"];
-  /** Descriptions of the differences that prevent resuming without `update` or `acceptNewCode`. */
-  readonly blocking: readonly string[];
   /** Returns the run's list of versions after this code is accepted at the given revision. */
   versions(revision: number): CodeVersion[];
 }
 
 export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
-  const { code, pickled, files, storedRun, cwd, record, survey, isDecided } = request;
+  const { code, pickled, files, storedRun, cwd, record, survey } = request;
   const { place, code: acceptedVersions } = storedRun.run;
   const isMoved = isSameProject(place, placeOf(cwd, storedRun.paths.folder));
   const hash = hashWithScripts(code.hash, request);
@@ -54,15 +47,13 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
         ? `${displayPath(path, cwd)} changed`
         : [];
     });
-  const directScripts = files.scripts.filter((path) => !files.sourced.includes(path));
   const move = isMoved ? moveBetween(place?.cwd, cwd) : undefined;
   const moduleSwitches = pickled ? switchedModules(pickled, files.scripts, move !== undefined) : [];
-  const blocking = [
+  const changes = [
     ...(await codeDifferences(code, storedRun, move)),
     ...moduleSwitches,
-    ...describeEdits(directScripts),
+    ...describeEdits(files.scripts),
   ];
-  const changes = [...blocking, ...describeEdits(files.sourced)];
   const latestVersion = acceptedVersions.at(-1);
   const legacyHash = code.formerParts && hashWithScripts(code.formerHash as string, request);
   const matchingVersion = acceptedVersions.findLast(({ sha256, alias = sha256 }) =>
@@ -71,11 +62,8 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
   const version = (changes.length === 0 ? latestVersion : matchingVersion)?.sha256 ?? hash;
   const isSame = version === latestVersion?.sha256;
   const change = isSame || latestVersion === undefined ? undefined : firstOf(changes, "; ");
-  const nonBlockingChange = blocking.length === 0 ? (change ?? latestVersion?.doubt) : undefined;
-  const doubt = isDecided ? undefined : nonBlockingChange;
   return {
-    ofPlan: { version, change, doubt },
-    blocking: isSame ? [] : blocking,
+    ofPlan: { version, change },
     versions: (revision) => [
       ...(isSame ? acceptedVersions.slice(0, -1) : acceptedVersions),
       {
@@ -84,7 +72,6 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
         ...(hash !== version && { alias: hash }),
         since: isSame ? latestVersion.since : new Date().toISOString(),
         revision: isSame ? (latestVersion.revision ?? 0) : revision,
-        ...(doubt !== undefined && { doubt }),
       },
     ],
   };

@@ -1,6 +1,5 @@
 // Compares a map with the run in its folder, without changing anything. Gathers the input for `plan`, which
-// decides what to keep and recompute. Also decides whether to reject a plain resume (one without `update`
-// or `acceptNewCode`).
+// decides what to keep, what to compute again, and whether the command must stop.
 
 import {
   type CallState,
@@ -12,26 +11,24 @@ import {
   moveBetween,
   type Plan,
   plan,
-  planText,
   type RunState,
-  reasonTexts,
   rerunLimits,
   type StoredResult,
   taskIdAt,
-  updateText,
 } from "@acme/runs";
-import { commandSpec } from "../../command/command.js";
 import { ArgumentError } from "../../errors.js";
 import { getPickled } from "../../python/python-function.js";
-import { CodeChangedError, InputsChangedError } from "../errors/map-errors.js";
 import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
+import { displayPath } from "./call-files.js";
 import { type CodeFiles, codeFiles, noCodeFiles } from "./code-files.js";
 import { type ComparedCode, compareCode } from "./code-version.js";
 import { compareInputs, type InputsComparison } from "./compare-inputs.js";
 import { withoutLists } from "./grown-lists.js";
+import { gapOfAllCalls } from "./observation.js";
 import { runsStoredModules } from "./python-files.js";
-import { inspectFiles, loadObservations, type MapInFolder, type RunFiles } from "./run-files.js";
-import { type Code, isRestored, readPickledFunction } from "./stored-code.js";
+import { findRefusal } from "./refusal.js";
+import { inspectFiles, type MapInFolder, type RunFiles } from "./run-files.js";
+import { type Code, readPickledFunction } from "./stored-code.js";
 
 /** A serialized map and the state of its run. */
 export interface ComparisonInput {
@@ -57,7 +54,9 @@ export interface Comparison {
   readonly results: ReadonlyMap<number, StoredResult>;
   /** When the files were inspected. */
   readonly lookedMs: number;
-  /** The error to throw if the run cannot continue without an update. */
+  /** The tables and lists that have changed since the stored inputs were read from them. */
+  readonly changedTables: readonly string[];
+  /** The error to throw if the plan must not be carried out. */
   readonly refusal: Error | undefined;
   /** Returns the plan as it would be if these files of the code had not changed. */
   planWithout(lists: readonly string[]): Plan;
@@ -72,78 +71,91 @@ const newestResults = (calls: readonly CallState[]): Map<number, StoredResult> =
 export async function compareRun(input: ComparisonInput): Promise<Comparison> {
   const { map, state, hashOnWorkers } = input;
   const { storedRun, journal } = state;
-  const { update, plan: isDryRun, acceptNewCode = false, isRepeat } = map.options.resume ?? {};
+  const { update, plan: isDryRun, acceptChanges } = map.options.resume ?? {};
   const move = moveBetween(storedRun.run.place?.cwd, map.cwd);
   const now = getPickled(map.fn);
   const before = now && (await readPickledFunction(storedRun));
   const pickled = before && { before, now };
   const calls = await compareInputs(map, input.inputs, { storedRun, move, pickled });
-  const redo = callsToRedo(input, calls);
   const results = newestResults(input.calls);
-  const [record, observations] = await Promise.all([
-    FileRecord.read(storedRun, map.cwd),
-    loadObservations(storedRun, map.cwd),
-  ]);
+  const record = await FileRecord.read(storedRun, map.cwd);
   const foundCodeFiles = runsStoredModules(map)
     ? noCodeFiles
     : codeFiles(map.fn, input.code.frames, input.inputs.frames);
-  const inspectedAtMs = Date.now();
-  const activeUntilMs = activeUntil(state, results);
+  const lookedMs = Date.now();
   const files = await inspectFiles({
-    map,
-    storedRun,
-    calls,
-    results,
-    record,
-    observations,
+    ...{ map, storedRun, calls, results, record, hashOnWorkers },
     code: foundCodeFiles,
-    activeUntilMs,
-    hasUnwatchedCalls: journal.isOpen,
-    hashOnWorkers,
+    activeUntilMs: activeUntil(state, results),
+    hasEndedCalls: journal.isOpen,
   });
-  files.needed.assertNoneMissing(map.cwd, files.ofMap.named);
+  const nameCalls = makeCallsFormatter(scriptArrayIndices(map), calls);
+  files.needed.assertNoneMissing(map.cwd, nameCalls);
+  const runContext = { storedRun, pickled, cwd: map.cwd, record, survey: files.survey };
+  const code = await compareCode({ code: input.code, files: foundCodeFiles, ...runContext });
   // Always update a run that has no results. There are no old results to mix with new ones, and a failed
   // first try must not stop the user from running corrected code.
-  const updates = update === true || isDryRun === true || results.size === 0;
-  const isDecided = updates || acceptNewCode;
-  const runContext = { storedRun, pickled, cwd: map.cwd, record, survey: files.survey, isDecided };
-  const code = await compareCode({ code: input.code, files: foundCodeFiles, ...runContext });
+  const takesOtherInputs = update === true || isDryRun === true || results.size === 0;
   const desired: DesiredState = {
     ...files.ofMap,
-    count: map.inputs.isLazy ? 0 : map.inputs.count,
+    ...userChoices(map, takesOtherInputs),
+    count: map.inputs.isLazy ? undefined : map.inputs.count,
     calls,
     code: code.ofPlan,
-    update: updates,
-    isRepeat,
-    acceptsNewCode: acceptNewCode,
-    // Treat changes strictly in two cases. With a Python map, a notebook's next cell would use the results
-    // despite a warning. With a batch script, a changed file may change what every array index means.
-    isStrict:
-      (now !== undefined && !isRestored(map.fn)) || commandSpec(map.fn)?.script !== undefined,
-    redo,
+    gap: gapOfAllCalls(map),
+    redo: callsToRedo(input, calls),
   };
   const stored = {
     revision: storedRun.run.revision ?? 0,
     accepted: storedRun.calls,
-    files: files.fileState,
+    evidence: files.evidence,
     hasNoFileTable: record.isFirst,
   };
   const planWith = (overrides: Partial<DesiredState>) =>
     plan({ ...stored, results }, { ...desired, ...overrides });
   const planned = planWith({});
+  const changedTables =
+    calls.isRevised || acceptChanges ? [] : findChangedTables(map, record, files);
+  const refusal = findRefusal({
+    ...{ map, storedRun, plan: planned, changedTables, nameCalls },
+    inputs: takesOtherInputs ? undefined : calls,
+    planUpdate: () => planWith({ update: true }),
+  });
   return {
-    plan: planned,
-    calls,
-    code,
+    ...{ plan: planned, calls, code, record, files, lookedMs, results, changedTables, refusal },
     codeFiles: foundCodeFiles,
-    record,
-    files,
-    lookedMs: inspectedAtMs,
-    results,
-    refusal: updates ? undefined : findRefusal(input, { calls, code, plan: planned }, planWith),
     planWithout: (lists) => planWith({ groupsAt: withoutLists(desired.groupsAt, lists) }),
     planFor: (verified) => plan({ ...stored, results: newestResults(verified) }, desired),
   };
+}
+
+function userChoices({ options }: MapInFolder, takesOtherInputs: boolean) {
+  const {
+    isRepeat,
+    acceptNewCode = false,
+    acceptChanges,
+    redo,
+    isUnattended,
+  } = options.resume ?? {};
+  const update = takesOtherInputs && !isRepeat;
+  return {
+    update,
+    acceptsNewCode: acceptNewCode,
+    accepts: !acceptChanges ? "nothing" : update ? "doubts" : "all",
+    redoesDoubtful: redo === "doubtful" || (isUnattended === true && !acceptChanges),
+  } as const;
+}
+
+/** A map that has read its inputs again has the files' present content, whatever has changed in them. */
+function findChangedTables(
+  map: MapInFolder,
+  { inputFiles }: FileRecord,
+  { survey }: RunFiles,
+): string[] {
+  if (map.options.inputFiles !== undefined) return [];
+  return inputFiles.flatMap(([path, sha256]) =>
+    (survey.hashOf(path) ?? sha256) === sha256 ? [] : displayPath(path, map.cwd),
+  );
 }
 
 /** Returns the latest time at which any call of the run may have been running. */
@@ -159,7 +171,8 @@ function activeUntil({ journal }: RunState, results: ReadonlyMap<number, StoredR
  * @throws ArgumentError for an unknown call number
  */
 function callsToRedo({ map, redoesAll }: ComparisonInput, calls: InputsComparison): Set<number> {
-  const { redo = [] } = map.options.resume ?? {};
+  const asked = map.options.resume?.redo;
+  const redo = typeof asked === "object" ? asked : [];
   if (map.inputs.isLazy || (redo.length === 0 && !redoesAll)) return new Set();
   const allIds = new Set(Array.from({ length: map.inputs.count }, (_, at) => taskIdAt(calls, at)));
   const unknownIds = [...new Set(redo)].filter((id) => !allIds.has(id));
@@ -170,28 +183,4 @@ function callsToRedo({ map, redoesAll }: ComparisonInput, calls: InputsCompariso
       ? ""
       : `: --redo takes call numbers, and index ${unknownIds[0]} is call ${taskIdAt(calls, at)}`;
   throw new ArgumentError(`there is no call ${firstOf(unknownIds, ", ")} to compute again${hint}`);
-}
-
-/** Returns the error that blocks a plain resume, if any. Changed code is allowed if there are no valid results. */
-function findRefusal(
-  { map, state, calls: stored }: ComparisonInput,
-  { calls, code, plan: planned }: Pick<Comparison, "calls" | "code" | "plan">,
-  planWith: (overrides: Partial<DesiredState>) => Plan,
-): Error | undefined {
-  const { resume, advice } = map.options;
-  const { run, paths } = state.storedRun;
-  const doneCount = stored.filter(({ at, result }) => at !== undefined && result).length;
-  const allowsCodeChange = doneCount === 0 || resume?.acceptNewCode;
-  const changes = allowsCodeChange ? [] : [...code.blocking, ...planned.blockingCode];
-  const formatCalls = makeCallsFormatter(scriptArrayIndices(map), calls);
-  const inputChanges = [...calls.differences, ...reasonTexts(planned.blocking, formatCalls)];
-  const nextStep = (isCode: boolean) =>
-    `${updateText(advice, isCode)} With an update: ${planText(planWith({ update: true }))}.`;
-  if (inputChanges.length > 0) {
-    const changesText = firstOf([...changes, ...inputChanges], "; ");
-    return new InputsChangedError(paths.folder, changesText, calls.firstChanged, nextStep(false));
-  }
-  if (changes.length === 0) return undefined;
-  const version = { name: run.name, done: doneCount, changes };
-  return new CodeChangedError(paths.folder, version, nextStep(true));
 }

@@ -2,7 +2,7 @@
 // the same item, so the user can keep its result.
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { type FileGroup, type FileStamp, type FileStates, rerunLimits } from "@acme/runs";
+import { type Evidence, type FileGroup, type FileStamp, rerunLimits } from "@acme/runs";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 
 const newline = 0x0a;
@@ -17,11 +17,11 @@ export function isAppendedVersion(content: Uint8Array, { bytes, sha256 }: FileSt
 /** @param revisions - those under which the run's results were computed */
 export function grownLists(
   paths: readonly string[],
-  { table, present }: FileStates,
+  { table, today }: Pick<Evidence, "table" | "today">,
   revisions: ReadonlySet<number>,
 ): string[] {
   return paths.filter((path) => {
-    const bytes = present.get(path)?.bytes ?? 0;
+    const bytes = today.file(path).bytes;
     const earlierVersions = [...revisions].flatMap((revision) => table.at(path, revision) ?? []);
     if (bytes > rerunLimits.hashedFileBytes || earlierVersions.every((one) => one.bytes >= bytes))
       return false;

@@ -1,22 +1,30 @@
 // Presents a plan to users, as an `UpdatePlan` object and as text that also lists what is checked for
 // changes.
 import {
+  type CallsByReason,
+  countCalls,
   type FileGroup,
   firstOf,
-  isOlderRevision,
   planText,
   type RunFile,
   taskIdAt,
 } from "@acme/runs";
-import { pluralize, spellingFor } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
-import { getPythonInfo } from "../../python/python-function.js";
 import { batchIdiomWarnings } from "./batch-habits.js";
 import { displayPath } from "./call-files.js";
 import type { Comparison } from "./compare-run.js";
 import { grownLists } from "./grown-lists.js";
-import { observationGapsText, predatesObservation, unobservableReason } from "./observation.js";
+import { expectedGap } from "./observation.js";
 import type { MapInFolder } from "./run-files.js";
+
+/** Calls that a change concerns. */
+export interface ChangedCalls {
+  /** What has changed. */
+  readonly reason: string;
+  /** Their `taskId`s. */
+  readonly calls: readonly number[];
+}
 
 /** What an update of a run would do; returned by {@link ParallelMap.plan}. */
 export interface UpdatePlan {
@@ -25,17 +33,22 @@ export interface UpdatePlan {
   /** Number of calls with arguments that the run never had. */
   readonly new: number;
   /** The calls whose results are computed again, by reason, with their `taskId`s. */
-  readonly outdated: readonly { readonly reason: string; readonly calls: readonly number[] }[];
+  readonly outdated: readonly ChangedCalls[];
+  /** The calls that may have used something that has changed. They stop an update until you decide about them. */
+  readonly doubtful: readonly ChangedCalls[];
   /** Number of calls that failed, never ended, or were interrupted while they were computed again. */
   readonly unfinished: number;
   /** Number of calls that are no longer among the inputs. */
   readonly removed: number;
-  /** Reasons to doubt the kept results or the results still to be computed. */
+  /** Other things that stop the update, or that concern the calls still to be computed. */
   readonly warnings: readonly string[];
   /** Descriptions of what is checked for changes. */
   readonly watched: readonly string[];
-  /** Descriptions of what is not checked for changes. */
+  /** Descriptions of what could not be observed in this map, or is excluded. */
   readonly notWatched: readonly string[];
+  /** @internal The outdated results that stop a repeat, and why some results were not fully observed. */
+  readonly blocking?: readonly ChangedCalls[];
+  readonly gaps?: readonly string[];
   /** @internal For a batch script, the state of each call, by position. */
   readonly scriptCalls?: readonly { readonly id: number; readonly isKept: boolean }[];
   /** @internal For a batch script, the lists that have gained lines, and the calls that nothing else outdates. */
@@ -52,154 +65,119 @@ export interface PlanReport {
   readonly inUpdate: { readonly shown: readonly string[]; readonly details: readonly string[] };
 }
 
+const toList = (reasons: CallsByReason): ChangedCalls[] =>
+  Array.from(reasons, ([reason, calls]) => ({ reason, calls }));
+
 /** @param run - supplies the ignore patterns */
 export function planReport(map: MapInFolder, comparison: Comparison, run: RunFile): PlanReport {
-  const { kept, added, outdated, unfinished, removed, pending } = comparison.plan;
-  const idiomWarnings = pending.length === 0 ? [] : batchIdiomWarnings(map, comparison.codeFiles);
-  const warnings = [...comparison.calls.warnings, ...comparison.plan.warnings, ...idiomWarnings];
-  const gaps = observationGaps(map, comparison);
+  const { plan, changedTables } = comparison;
+  const { kept, added, outdated, doubtful, unfinished, removed, pending, stuck } = plan;
+  const warnings = [
+    ...comparison.calls.warnings,
+    ...changedTables.map((path) => `${path} has changed since the inputs were read from it`),
+    ...stuck.map(
+      ({ path, reason }) => `${displayPath(path, map.cwd)} was made before this change: ${reason}`,
+    ),
+    ...(pending.length === 0 ? [] : batchIdiomWarnings(map, comparison.codeFiles)),
+  ];
   const watched = describeWatched(map, comparison);
-  const notWatched = describeUnwatched(map, comparison, run, gaps);
-  const reasons = [...outdated].map(([reason, calls]) => ({ reason, calls }));
-  const needsOption = spellingFor(map.options.advice)("needs");
-  const counts = planText(comparison.plan);
-  const checkedText = `checked for changes: ${watched.join(", ")}`;
-  const uncheckedText = `not checked: ${notWatched.join(", ")} (declare more files with ${needsOption})`;
-  // If an update finds no change, the user may have changed something that is not checked.
+  const notWatched = describeUnwatched(map, comparison, run);
+  const counts = planText(plan);
+  const details = [`checked for changes: ${watched.join(", ")}`, ...notWatched];
   const isUnchanged = added + outdated.size + removed + unfinished === 0;
-  const showsUnchecked = isUnchanged || (gaps !== undefined && kept > 0);
   return {
     plan: {
-      kept,
+      kept: kept - countCalls(doubtful),
       new: added,
-      outdated: reasons,
-      unfinished,
-      removed,
-      warnings,
-      watched,
-      notWatched,
+      outdated: toList(outdated),
+      doubtful: toList(doubtful),
+      ...{ unfinished, removed, warnings, watched, notWatched },
       ...(commandSpec(map.fn)?.script && {
+        blocking: blockingOf(plan),
+        gaps: [...plan.gaps],
         scriptCalls: scriptCallStates(comparison),
         grown: findGrownLists(map, comparison),
       }),
     },
-    lines: [counts, checkedText, uncheckedText],
-    inUpdate: {
-      shown: [
-        counts,
-        ...(isUnchanged ? [] : comparison.calls.warnings),
-        ...(showsUnchecked ? [uncheckedText] : []),
-      ],
-      details: [checkedText, ...(showsUnchecked ? [] : [uncheckedText])],
-    },
+    lines: [counts, ...details],
+    inUpdate: { shown: [counts, ...(isUnchanged ? [] : comparison.calls.warnings)], details },
   };
 }
 
+const blockingOf = ({ blocking, blockingCode }: Comparison["plan"]): ChangedCalls[] =>
+  [blockingCode, blocking].flatMap(toList);
+
+const blockedIn = (plan: Comparison["plan"]): Set<number> =>
+  new Set(blockingOf(plan).flatMap(({ calls }) => calls));
+
 function findGrownLists({ cwd }: MapInFolder, comparison: Comparison): UpdatePlan["grown"] {
-  const outdated = [...comparison.plan.outdated.values()].flat();
-  const revisions = new Set(outdated.flatMap((id) => comparison.results.get(id)?.revision ?? []));
-  const grown = grownLists(comparison.codeFiles.data, comparison.files.fileState, revisions);
-  const pendingWithout = (lists: string[]) => new Set(comparison.planWithout(lists).pending);
+  const blocked = [...blockedIn(comparison.plan)];
+  const revisions = new Set(blocked.flatMap((id) => comparison.results.get(id)?.revision ?? []));
+  const grown = grownLists(comparison.codeFiles.data, comparison.files.evidence, revisions);
   if (grown.length === 0) return undefined;
-  const stillPending = pendingWithout(grown);
+  const blockedWithout = (lists: string[]) => blockedIn(comparison.planWithout(lists));
+  const stillBlocked = blockedWithout(grown);
   // A file to which the calls append has grown too, but it outdates nothing.
   const isReason = (path: string) =>
-    pendingWithout(grown.filter((one) => one !== path)).size > stillPending.size;
+    blockedWithout(grown.filter((one) => one !== path)).size > stillBlocked.size;
   const lists = grown.filter(isReason).map((path) => displayPath(path, cwd));
-  return { lists, calls: outdated.filter((id) => !stillPending.has(id)) };
+  return { lists, calls: blocked.filter((id) => !stillBlocked.has(id)) };
 }
 
 function scriptCallStates({ plan, calls }: Comparison): NonNullable<UpdatePlan["scriptCalls"]> {
-  const pending = new Set(plan.pending);
-  return Array.from({ length: plan.kept + pending.size }, (_, at) => {
+  const notCurrent = new Set([
+    ...plan.pending,
+    ...blockedIn(plan),
+    ...[...plan.doubtful.values()].flat(),
+  ]);
+  return Array.from({ length: plan.kept + plan.pending.length }, (_, at) => {
     const id = taskIdAt(calls, at);
-    return { id, isKept: !pending.has(id) };
+    return { id, isKept: !notCurrent.has(id) };
   });
 }
 
-/** Whether the map's function is Python's, and the files that it opens are recorded. On Dask's workers they are not. */
-const isObservedPython = ({ fn, options }: MapInFolder): boolean =>
-  getPythonInfo(fn) !== undefined && typeof options.python === "string";
-
-/** Returns why files that programs or compiled libraries open may be unknown. Undefined if they are all known. */
-function observationGaps(map: MapInFolder, { plan, files, calls, results, record }: Comparison) {
-  if (!isObservedPython(map) && commandSpec(map.fn) === undefined) return undefined;
-  const { observations } = files.fileState;
-  const pending = new Set(plan.pending);
-  let legacyResultCount = 0;
-  for (let at = 0; at < plan.kept + pending.size; at++) {
-    const id = taskIdAt(calls, at);
-    const endedMs = pending.has(id) ? undefined : results.get(id)?.endedMs;
-    if (endedMs !== undefined && predatesObservation(endedMs, record.watched))
-      legacyResultCount += 1;
-  }
-  const kept = { observations, revisions: plan.keptRevisions, earlier: legacyResultCount };
-  return observationGapsText(
-    kept,
-    plan.pending.length > 0 ? unobservableReason(map.options) : undefined,
-  );
-}
-
 function describeWatched(map: MapInFolder, { codeFiles, files }: Comparison): string[] {
-  const { observations } = files.fileState;
-  const groups = [...files.dependencies.uses.keys()];
+  const { observations, settings } = files.evidence;
+  const groups = [...files.named.groups];
   const countFiles = (kind: FileGroup["kind"]) =>
     new Set(groups.flatMap((group) => (group.kind === kind ? group.files : []))).size;
+  const common = [...settings, ...[...observations.common.values()].flat()];
+  const countCommon = (kind: string) =>
+    new Set(common.flatMap((one) => (one[0] === kind ? one[1] : []))).size;
   const { scripts, data, modules } = codeFiles;
   const codeFileCount = new Set([...scripts, ...data, ...modules, ...observations.modulePaths()])
     .size;
-  const openedCount = new Set(Array.from(observations.reads(), ([path]) => path)).size;
   const spec = commandSpec(map.fn);
-  const isObservedProgram =
-    spec !== undefined && (openedCount > 0 || !unobservableReason(map.options));
   const codeLabel = spec === undefined || spec.script ? "code" : "the command line";
   const countIfAny = (count: number, what: string) => (count === 0 ? [] : [pluralize(count, what)]);
   return [
     "arguments",
     codeFileCount === 0 ? codeLabel : `code with ${pluralize(codeFileCount, "file")}`,
     ...countIfAny(countFiles("named"), "input file"),
-    ...countIfAny(groups.filter(({ kind }) => kind === "folder").length, "input folder"),
+    ...countIfAny(
+      groups.filter(({ kind }) => kind === "folder" || kind === "glob").length,
+      "input folder",
+    ),
     ...countIfAny(countFiles("needed"), "needed file"),
-    ...(isObservedPython(map) ? [`files that Python opens (${openedCount} so far)`] : []),
-    ...(isObservedProgram ? [`files that the program opens (${openedCount} so far)`] : []),
+    ...countIfAny(observations.opened.size, "opened file"),
+    ...countIfAny(countCommon("variable"), "variable"),
+    ...countIfAny(countCommon("software"), "installed package"),
   ];
 }
 
 function describeUnwatched(
   map: MapInFolder,
-  comparison: Comparison,
-  run: RunFile,
-  gaps: string | undefined,
+  { files, plan }: Comparison,
+  { ignore = [] }: RunFile,
 ): string[] {
-  const { files, plan, codeFiles } = comparison;
-  const { ignore = [] } = run;
-  const hasOlder = [...plan.keptRevisions].some((revision) => isOlderRevision(run, revision));
-  const isProgram = commandSpec(map.fn) !== undefined;
-  const isPython = isObservedPython(map);
-  const readers = isProgram ? "programs" : "programs or compiled libraries";
-  const displayPaths = (folders: ReadonlySet<string>) =>
-    [...folders].map((one) => displayPath(one, map.cwd));
-  const largePaths = displayPaths(files.dependencies.largeFolders);
-  const temporaryPaths = displayPaths(files.dependencies.temporaryFolders);
-  const lacksCode =
-    isProgram &&
-    gaps !== undefined &&
-    !commandSpec(map.fn)?.script &&
-    codeFiles.scripts.length === 0;
+  const pendingGap = plan.pending.length > 0 ? expectedGap(map) : undefined;
+  const gaps = [...new Set([...plan.gaps, ...(pendingGap === undefined ? [] : [pendingGap])])];
+  const largePaths = [...files.named.largeFolders].map((one) => displayPath(one, map.cwd));
+  const describe = (what: string, items: readonly string[]) =>
+    items.length === 0 ? [] : [`${what} (${firstOf(items, "; ")})`];
   return [
-    ...(lacksCode ? ["the program's code (no script or program file was found to watch)"] : []),
-    ...(isProgram || isPython ? [] : ["other files that the function opens"]),
-    ...(gaps === undefined ? [] : [`files of ${readers} that were not observed (${gaps})`]),
-    ...(hasOlder && isPython ? ["files opened for the results of an earlier version"] : []),
-    ...(largePaths.length === 0
-      ? []
-      : [`folders with too many files (${firstOf(largePaths, ", ")})`]),
-    ...(temporaryPaths.length === 0
-      ? []
-      : [`temporary folders (${firstOf(temporaryPaths, ", ")})`]),
-    ...(ignore.length === 0 ? [] : [`ignored files (${firstOf(ignore, ", ")})`]),
-    "new files in folders that calls list by themselves",
-    "installed packages",
-    commandSpec(map.fn)?.script ? "variables that only its programs read" : "environment variables",
+    ...describe("not all files of the calls are observed", gaps),
+    ...describe("folders with too many files to compare", gaps.length === 0 ? [] : largePaths),
+    ...describe("ignored files", ignore),
   ];
 }

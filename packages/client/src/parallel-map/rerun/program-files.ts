@@ -9,8 +9,8 @@ import { isFile, isFolder, isInstalled, moduleFiles, runtimeMarker } from "./scr
 export function programFiles(spec: CommandSpec) {
   const { folder, named, namedFolders, libraries, shellTexts } = commandFiles(spec);
   const scripts = named.filter(isScriptOrProgram);
-  // Find the scripts that the command names directly, and their Python imports. After an edit to these, the
-  // run refuses to resume by default, as in earlier releases. Edits to other scripts only cause a warning.
+  // Find the scripts that the command names directly, and their Python imports. These are code even if
+  // the program writes them.
   const importFollower = new ScriptFollower(
     folder,
     libraries,
@@ -33,7 +33,6 @@ export function programFiles(spec: CommandSpec) {
     globs,
     mentioned,
     scripts: code,
-    sourced,
     rewritten: code.filter((path) => written.has(path)),
     data: [...new Set([...named, ...batchNamedPaths.filter(isFile)])].filter(
       (path) => !code.includes(path),

@@ -17,8 +17,8 @@ import { isRestored } from "./stored-code.js";
 
 /**
  * Returns the modules to store with the run. Those found through the function's folder or package, the
- * working folder or PYTHONPATH are also listed as `scripts`. After an edit to these, the run refuses to
- * resume by default; other edits only cause a warning.
+ * working folder or PYTHONPATH are also listed as `scripts`, and are part of the code's hash. The others
+ * count once a call has imported them.
  */
 export function pythonCodeFiles(target: PythonTarget): Record<"scripts" | "modules", string[]> {
   const userModules = modulesByTarget.get(target) ?? findImportsInSource(target);

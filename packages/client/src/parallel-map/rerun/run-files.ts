@@ -1,22 +1,21 @@
-// Gathers the recorded and current state of the files that calls use, to decide which results are outdated.
-// This is done both before and after the calls run. A file is "unwatched" if workers do not record what
-// calls do with it.
+// Gathers the evidence for a plan: what a run has recorded of its dependencies, and their state today. This is
+// done both before and after the calls run.
 import { isAbsolute } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { filesOf } from "@acme/calls";
 import {
-  anyCall,
-  anyEditor,
   type DesiredState,
+  type Evidence,
   type FileRecord,
-  type FileStates,
   FileSurvey,
-  type FilesLine,
   type HashFiles,
+  isFileDependency,
+  type Listing,
+  lastEarlierRevision,
   type MatchedCalls,
   type Move,
   moveBetween,
   type Observations,
+  type ObservedLine,
   type ResultInfo,
   readObservations,
   rerunLimits,
@@ -24,34 +23,19 @@ import {
   statOf,
   taskIdAt,
 } from "@acme/runs";
-import { existsNow } from "@acme/runtime/files";
-import { spellingFor } from "@acme/runtime/text";
 import picomatch from "picomatch";
-import { commandSpec } from "../../command/command.js";
-import { getPythonInfo } from "../../python/python-function.js";
 import type { MapDefinition } from "../options/compute-options.js";
-import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { displayPath, type NeededFiles } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
-import { Dependencies } from "./dependencies.js";
-import { makeFullyObservedTest } from "./observation.js";
+import { adoptEarlierResults } from "./earlier-results.js";
+import { linesAfterCalls } from "./ended-calls.js";
+import { NamedFiles } from "./named-files.js";
+import { listNearby, nearbyRoots } from "./nearby-files.js";
+import { runsStoredModules } from "./python-files.js";
+import { type MapSettings, mapSettings } from "./settings.js";
+import { lookAtToday } from "./today.js";
 
 export type MapInFolder = MapDefinition & { readonly cwd: string };
-
-/**
- * Reads the file accesses that calls recorded. Paths from another working directory are translated if the
- * file exists at the new location.
- */
-export function loadObservations({ paths }: StoredRun, cwd: string): Promise<Observations> {
-  const moves = new Map<string, Move | undefined>();
-  return readObservations(paths, (from) => {
-    if (!moves.has(from)) {
-      const move = moveBetween(from, cwd);
-      moves.set(from, move && ((path) => (statOf(move(path)) ? move(path) : path)));
-    }
-    return moves.get(from);
-  });
-}
 
 interface FilesRequest {
   readonly map: MapInFolder;
@@ -59,169 +43,155 @@ interface FilesRequest {
   readonly calls: MatchedCalls;
   readonly results: ReadonlyMap<number, ResultInfo>;
   readonly record: FileRecord;
-  readonly observations: Observations;
-  readonly code: Pick<CodeFiles, "scripts" | "data" | "folders" | "globs" | "mentioned">;
+  readonly code: CodeFiles;
   /** The latest time at which any call of the run may have been running. */
   readonly activeUntilMs: number;
-  /** Whether any call has run since the unwatched files were last checked. */
-  readonly hasUnwatchedCalls: boolean;
+  /** Whether calls have run whose end the owner has not recorded. */
+  readonly hasEndedCalls: boolean;
   /** Hashes large files. If undefined, a large file with a new timestamp counts as changed. */
   readonly hashOnWorkers: HashFiles | undefined;
 }
 
 export interface RunFiles {
   readonly survey: FileSurvey;
-  readonly dependencies: Dependencies;
+  readonly named: NamedFiles;
   readonly needed: NeededFiles;
-  readonly fileState: FileStates;
+  readonly settings: MapSettings;
+  readonly evidence: Evidence;
   /** The file-related fields of the plan's `DesiredState`. */
-  readonly ofMap: Pick<
-    DesiredState,
-    "groupsAt" | "missingProducts" | "products" | "shown" | "spell" | "named"
-  >;
-  /** File changes that no worker recorded. The process that owns the run must record them. */
-  readonly unrecorded: readonly FilesLine[];
+  readonly ofMap: Pick<DesiredState, "groupsAt" | "missingProducts" | "shown">;
+  /** What no worker has recorded. The process that owns the run must record it. */
+  readonly unrecorded: readonly ObservedLine[];
 }
 
 export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
-  const { map, storedRun, calls, results, record, observations, code, activeUntilMs } = request;
-  const formatCalls = makeCallsFormatter(scriptArrayIndices(map), calls);
+  const { map, storedRun, calls, results, record, code, activeUntilMs } = request;
+  const { cwd } = map;
+  const { observations, earlierGaps } = await readObservations(
+    storedRun.paths,
+    makeMover(cwd),
+    results.size,
+  );
   const survey = new FileSurvey(record.table);
-  const inspection = { record, survey, observations, code };
-  const dependencies = new Dependencies(map, inspection);
-  const neededFiles = await dependencies.inspectCallFiles(storedRun, calls);
-  const unrecorded = request.hasUnwatchedCalls ? classifyUnwatched(request, dependencies) : [];
-  for (const line of unrecorded) observations.add(line);
-  let count = 0;
-  for (const [path, version] of observations.reads()) {
-    survey.lookAt(path);
-    // Look the hash up so that it is retained, since the table keeps only hashes that were used.
-    record.table.withHash(path, version);
-    if (++count % rerunLimits.filesPerTurn === 0) await nextTurn();
-  }
-  for (const [path, version] of observations.namedReads()) record.table.withHash(path, version);
-  for (const path of observations.modulePaths()) survey.hashOf(path);
-  const products = inspectReaddedOutputs(request, dependencies, survey);
-  await survey.hashDoubtful(request.hashOnWorkers);
-  const hasResult = (at: number) => results.has(taskIdAt(calls, at));
-  const isIgnored = ignoreMatcher(map.options.ignore ?? storedRun.run.ignore, map.cwd);
-  const spell = spellingFor(map.options.advice);
-  const optionSpellings = {
-    needs: spell("needs", "--needs"),
-    ignore: spell("ignore", "--ignore"),
-    update: spell("resume: { update: true }", "--update"),
-  };
-  return {
-    survey,
-    dependencies,
-    needed: neededFiles,
-    unrecorded,
-    fileState: {
-      ...{ table: record.table, observations, present: survey.present, activeUntilMs, isIgnored },
-      code: new Set([...code.scripts, ...code.data]),
-      ...(commandSpec(map.fn) && {
-        isFullyObserved: makeFullyObservedTest(observations, record.watched),
-      }),
-    },
-    ofMap: {
-      groupsAt: dependencies.groupsAt,
-      missingProducts: new Map([
-        ...lostOutputs(request, isIgnored),
-        ...dependencies.missingProducts(hasResult),
-      ]),
-      products,
-      shown: (path) => displayPath(path, map.cwd),
-      spell: (option) => optionSpellings[option],
-      named: formatCalls,
-    },
-  };
-}
-
-/**
- * Returns a message, by position, for each call that has lost all files that it was seen to write. People delete
- * some outputs on purpose, such as large intermediate files.
- */
-function lostOutputs(
-  { map, calls, results, observations }: FilesRequest,
-  isIgnored: FileStates["isIgnored"],
-): Map<number, string> {
-  const messages = new Map<number, string>();
-  for (let at = 0; map.options.resume?.needsOutputs && at < map.inputs.count; at++) {
-    const id = taskIdAt(calls, at);
-    const { files = [] } = observations.of(id, results.get(id)?.revision ?? -1) ?? {};
-    const callFiles = files.filter((path) => !observations.commonOutputs.has(path));
-    const firstOutput = callFiles.find((path) => !isIgnored(path));
-    if (firstOutput === undefined || callFiles.some(existsNow)) continue;
-    messages.set(at, `${displayPath(firstOutput, map.cwd)} is missing`);
-  }
-  return messages;
-}
-
-/**
- * Guesses whether changed, unwatched files are outputs or edited inputs. They count as outputs if so many
- * changed that most calls could have written one, or if they also changed during an earlier revision of the
- * run.
- */
-function classifyUnwatched(request: FilesRequest, dependencies: Dependencies): FilesLine[] {
-  const { map, storedRun, activeUntilMs, results, observations } = request;
+  const named = new NamedFiles(map, { survey, observations, code });
+  const needed = await named.inspectCallFiles(storedRun, calls);
+  const settings = mapSettings(map, code.scripts);
+  const evidence = buildEvidence(request, { observations, earlierGaps, survey, named, settings });
   const revision = storedRun.run.revision ?? 0;
-  const callCount = [...results.values()].filter((result) => result.revision === revision).length;
-  const { watched } = request.record;
-  const isObservable = commandSpec(map.fn) !== undefined || getPythonInfo(map.fn) !== undefined;
-  const isObserved =
-    isObservable && watched?.observedSinceMs !== undefined && !observations.gaps.has(revision);
-  const hasAllAttempts = watched?.countsAttempts && !observations.hasLostAttempts(revision);
-  const writes = !isObserved ? "unknown" : hasAllAttempts ? "known" : "known unless killed";
-  const { appeared = [], changed = [] } = dependencies.unwatchedChanges({
+  const ended = {
+    record,
+    observations,
+    revision,
+    cwd,
     untilMs: activeUntilMs,
-    calls: callCount,
-    writes,
-  });
-  const isFirstChange = (path: string) => {
-    const seen = observations.changed.get(path)?.calls;
-    if (seen === undefined) return !observations.appeared.has(path);
-    return seen.size === 1 && seen.get(anyEditor) === revision;
+    listing: evidence.listing,
   };
-  const firstTimeChanges = changed.filter(isFirstChange);
-  // Earlier versions did not record which files their calls wrote.
-  const areEdits = 2 * firstTimeChanges.length <= callCount && watched !== undefined;
-  const edited = new Set(areEdits ? firstTimeChanges : []);
-  const line = { state: "failed", revision, cwd: map.cwd } as const;
-  return [
-    { ...line, i: anyCall, appeared, changed: changed.filter((path) => !edited.has(path)) },
-    { ...line, i: anyEditor, appeared: [], changed: [...edited] },
-  ].filter((one) => one.appeared.length + one.changed.length > 0);
+  const unrecorded = [
+    ...(await adoptEarlierResults(request, evidence)),
+    ...(request.hasEndedCalls
+      ? linesAfterCalls({ ...ended, isDeclared: named.declaredOutputs() })
+      : []),
+  ];
+  for (const line of unrecorded) observations.add(line);
+  await lookAtObserved(observations, survey, record);
+  await survey.hashDoubtful(request.hashOnWorkers);
+  const ofMap = {
+    groupsAt: named.groupsAt,
+    missingProducts: named.missingProducts((at) => results.has(taskIdAt(calls, at))),
+    shown: (path: string) => displayPath(path, cwd),
+  };
+  return { survey, named, needed, settings, evidence, ofMap, unrecorded };
 }
 
-/**
- * Inspects the outputs of calls that were removed and then added again, since other calls may have
- * overwritten them.
- */
-function inspectReaddedOutputs(
-  { map, calls, results, observations }: FilesRequest,
-  dependencies: Dependencies,
+/** Translates the paths of calls that ran in another working directory, unless only the old path exists. */
+function makeMover(cwd: string): (from: string) => Move | undefined {
+  const moves = new Map<string, Move | undefined>();
+  return (from) => {
+    if (!moves.has(from)) {
+      const move = moveBetween(from, cwd);
+      moves.set(
+        from,
+        move && ((path) => (statOf(move(path)) || !statOf(path) ? move(path) : path)),
+      );
+    }
+    return moves.get(from);
+  };
+}
+
+interface Inspection extends Pick<RunFiles, "survey" | "named" | "settings"> {
+  readonly observations: Observations;
+  readonly earlierGaps: ReadonlySet<number>;
+}
+
+function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence {
+  const { map, storedRun, record, code, activeUntilMs } = request;
+  const { observations, earlierGaps, survey, named, settings } = inspection;
+  const { run, paths } = storedRun;
+  const { cwd } = map;
+  const isIgnored = ignoreMatcher(map.options.ignore ?? run.ignore, cwd);
+  const storedModules = runsStoredModules(map) ? new Map(record.watched?.sources) : undefined;
+  const observedSinceMs = record.watched?.observedSinceMs ?? Infinity;
+  let nearby: { readonly listing: Listing | undefined } | undefined;
+  let namedPaths: ReadonlySet<string> | undefined;
+  return {
+    ...{
+      table: record.table,
+      observations,
+      revisions: record.revisions,
+      activeUntilMs,
+      cwd,
+      isIgnored,
+    },
+    get acceptances() {
+      return record.acceptances;
+    },
+    codeAt: (revision) => run.code.findLast((one) => (one.revision ?? 0) <= revision)?.sha256,
+    earlierUntil: run.code.length === 0 ? -1 : lastEarlierRevision(run),
+    wasObserved: ({ revision, endedMs }) =>
+      !earlierGaps.has(revision) && endedMs >= observedSinceMs,
+    today: lookAtToday({ survey, record, settings, storedModules }),
+    settings: settings.entries,
+    listing() {
+      nearby ??= { listing: listNearby(nearbyRoots(map, code.folders), { paths, cwd, isIgnored }) };
+      return nearby.listing;
+    },
+    // The hash of a JavaScript function covers its modules. That of a Python function covers only its scripts.
+    scripts: new Set([...code.scripts, ...code.modules.filter((path) => !path.endsWith(".py"))]),
+    codeData: new Set(code.data),
+    isKnownInput(path) {
+      namedPaths ??= new Set([...named.groups].flatMap(({ files }) => files));
+      return namedPaths.has(path) || observations.opened.has(path);
+    },
+  };
+}
+
+/** Looks at the files whose earlier versions calls have recorded, so that the doubtful ones get hashed. */
+async function lookAtObserved(
+  observations: Observations,
   survey: FileSurvey,
-): Map<number, string[]> {
-  const products = new Map<number, string[]>();
-  for (let at = 0; calls.returned.size > 0 && at < map.inputs.count; at++) {
-    const id = taskIdAt(calls, at);
-    const result = calls.returned.has(id) ? results.get(id) : undefined;
-    if (result === undefined) continue;
-    const outputs = (dependencies.products.get(at) ?? []).flatMap(
-      (pattern) => filesOf(pattern) ?? [],
-    );
-    products.set(at, outputs);
-    const written = observations.of(id, result.revision)?.outputs ?? [];
-    for (const path of [...outputs, ...written]) survey.lookAt(path);
+  { table, acceptances }: FileRecord,
+) {
+  let count = 0;
+  const accepted = acceptances.flatMap(({ states }) => states);
+  for (const entries of [observations.entries(), accepted]) {
+    for (const entry of entries) {
+      if (!isFileDependency(entry) || entry[0] === "contents") continue;
+      survey.lookAt(entry[1]);
+      // Look the hash up so that it is retained, since the table keeps only hashes that were used.
+      table.withHash(entry[1], entry[2]);
+      if (++count % rerunLimits.filesPerTurn === 0) await nextTurn();
+    }
   }
-  return products;
+  for (const [path, { stamp }] of observations.outputs) {
+    if (stamp !== undefined && survey.present.has(path)) table.withHash(path, stamp);
+  }
 }
 
 /** As in `.gitignore`, a pattern without a slash matches at any depth, and a folder matches all below it. */
-function ignoreMatcher(
+export function ignoreMatcher(
   ignore: string | readonly string[] | undefined,
   cwd: string,
-): FileStates["isIgnored"] {
+): Evidence["isIgnored"] {
   const patterns = [ignore ?? []].flat().map((pattern) => pattern.replace(/\/+$/, ""));
   if (patterns.length === 0) return () => false;
   const globs = patterns

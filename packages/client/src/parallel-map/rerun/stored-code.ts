@@ -28,7 +28,6 @@ import {
   withCurrentModules,
 } from "@acme/serialize";
 import { commandSpec, createCommandFunction } from "../../command/command.js";
-import { changedVariables } from "../../command/program-calls.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import type { PythonFunctionInfo } from "../../python/function-info.js";
 import { getPythonInfo, python, pythonFromText } from "../../python/python-function.js";
@@ -185,10 +184,8 @@ export async function codeDifferences(
     if ((await readCode(storedRun, undefined)).hash === code.hash) return [];
     const storedCode = await readCode(storedRun, move);
     if (storedCode.hash === code.hash) return [];
-    const variables = storedCode.command ? changedVariables(storedCode.command) : [];
-    if (variables.length > 0) return variables.map((name) => `the variable ${name} changed`);
     if (storedCode.command?.script)
-      return ["the script, or an argument, variable or range that it uses, changed"];
+      return ["the script, or an argument or range that it uses, changed"];
     if (storedCode.command !== undefined)
       return ["the command, its options or its directory changed"];
     const changes =

@@ -4,12 +4,18 @@
 import { relative } from "node:path";
 import { parseBytes, parseDurationMs } from "@acme/config";
 import type { RequestedLimit, ResultsPage } from "@acme/protocol/dashboard";
-import { FileRecord, firstOf, type SessionStart, type StoredRun, sessionsIn } from "@acme/runs";
+import {
+  FileRecord,
+  firstOf,
+  readObservations,
+  type SessionStart,
+  type StoredRun,
+  sessionsIn,
+} from "@acme/runs";
 import { shellQuote, shortenEnd } from "@acme/runtime/text";
 import { definedOnly, orElse } from "@acme/runtime/values";
 import { taskResources } from "../options/cluster-options.js";
 import { earlierOptions } from "../options/earlier-options.js";
-import { loadObservations } from "../rerun/run-files.js";
 import { storedRequests } from "../rerun/stored-requests.js";
 import { reportLimits } from "./limits.js";
 
@@ -18,17 +24,17 @@ export async function readRunOrigin(storedRun: StoredRun): Promise<ResultsPage["
   const sessions = (await sessionsIn(paths.provenance)) as Partial<SessionStart>[];
   const { folder = "", git, user, host } = sessions.at(-1) ?? {};
   const cwd = run.place?.cwd ?? folder;
-  const [record, observations] = await Promise.all([
+  const [record, { observations }] = await Promise.all([
     FileRecord.read(storedRun, cwd),
-    loadObservations(storedRun, cwd),
+    readObservations(paths, () => undefined, 0),
   ]);
   const files = [run.pythonFile ?? [], ...(record.watched?.sources ?? []).map(([path]) => path)];
-  const pythonEnvironments = [...observations.environments.values()].flat();
+  const software = [...observations.common.values()].flat().filter(([kind]) => kind === "software");
   const versions = [
     ...sessions.flatMap((one) => [`acme ${one.versions?.acme}`, `Node ${one.versions?.node}`]),
-    ...pythonEnvironments.flatMap(({ version, packages }) =>
-      Object.entries({ Python: version, ...packages }).map((pair) => pair.join(" ")),
-    ),
+    ...observations.versions,
+    // Programs and environment modules have only a hash.
+    ...software.map(([, , state]) => `${state}`).filter((state) => /^[^#]/.test(state)),
   ];
   const commands = sessions.map(({ command = [] }) => commandLine(command.map(String)));
   const shownFiles = distinct(files.flat().map((path) => relative(cwd, path)));

@@ -7,14 +7,15 @@ import { join } from "node:path";
 import { callLimits } from "@acme/calls";
 import {
   type CallState,
+  currentSchema,
   describedRun,
   type EncodedInputs,
   encodeInputs,
   fileNameOf,
   givenFolder,
   type HashFiles,
-  isOlderRun,
   knownRun,
+  lastEarlierRevision,
   mainRecords,
   migratedRun,
   OutputExistsError,
@@ -29,7 +30,6 @@ import {
   runPaths,
   type StorageRules,
   type StoredRun,
-  schemaFor,
   storedRules,
 } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
@@ -135,7 +135,7 @@ async function resultFilesIn({ payload, name }: RunPaths): Promise<string[]> {
 export function newRun(map: MapOnDisk, encoded: EncodedInputs): RunFile {
   const { fn, inputs, rules, name, options } = map;
   return {
-    schema: schemaFor(rules.kind),
+    schema: currentSchema,
     runId: randomUUID(),
     function: fn.name || "anonymous",
     name,
@@ -213,12 +213,13 @@ const ignorePatterns = ({ options }: MapOnDisk, run: RunFile): readonly string[]
 export function needsRevision({ state, calls, compared }: ProposedPlan): boolean {
   const { run } = state.storedRun;
   if (run.code.length === 0) return false;
-  // In a folder of an older format, a stale file may have the name of a pending call's result.
-  const hasCalls = compared.plan.pending.length > 0;
-  const migrates = isOlderRun(run) && hasCalls;
+  // The results of an earlier release are known by their revisions.
+  const hasCalls = compared.plan.pending.length > 0 || run.count === null;
+  const migrates = hasCalls && (run.revision ?? 0) <= lastEarlierRevision(run);
   // Replacing a lost result needs a new revision. Otherwise, after a crash, the old journal entry could be
   // taken for the entry of the new result.
-  const replacesLost = hasCalls && calls.some(({ entry, newest }) => entry && !newest);
+  const replacesLost =
+    compared.plan.pending.length > 0 && calls.some(({ entry, newest }) => entry && !newest);
   return compared.calls.isRevised || compared.plan.isRevised || migrates || replacesLost;
 }
 
@@ -243,7 +244,6 @@ export function nextRun(
   const run: RunFile = {
     ...migrated,
     ...storage,
-    schema: schemaFor(storage.output ?? storedRunFile.output),
     ...(isRevised && { revision, count, inputs: packed.inputs.facts }),
     ...(keepsContainer && tidied && { tidied }),
     fsync: storedRunFile.fsync && (map.options.fsync ?? true),

@@ -302,8 +302,7 @@ export class RunSession {
     // The cluster may have taken hours to start, and the folder may hold another run by now.
     await this.#run.owner.refresh();
     await this.accept();
-    await this.files.save();
-    this.files.begin(client);
+    await this.files.begin(client);
     this.#journal.add({ state: "began", t: Date.now(), session, code: this.origin.codeHash });
     const written = Promise.all([this.#journal.sync(), this.#provenance.begin(this.#progress)]);
     const outcomes = await Promise.allSettled([

@@ -1,7 +1,6 @@
 // Collects warnings about the results of a run, and stores them in `run.json` so that later readers see
 // them too.
 
-import { dirname } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import {
   damagedFiles,
@@ -13,62 +12,28 @@ import {
   type StoredRun,
   writeRunFile,
 } from "@acme/runs";
-import { isSameFile } from "@acme/runtime/files";
-import { spellingFor } from "@acme/runtime/text";
-import { earlierOptions } from "../options/earlier-options.js";
 import { manyFilesWarning } from "../report/file-count.js";
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 
 /** Returns the warnings that the run will have once its plan is accepted. */
-export async function warningsOfPlan(map: MapOnDisk, run: OwnedRun): Promise<RunWarning[]> {
-  const { storedRun, planned, state } = run;
+export function warningsOfPlan(map: MapOnDisk, run: OwnedRun): RunWarning[] {
+  const { planned, state } = run;
   const storedWarnings = Array.isArray(state.storedRun.run.warnings)
     ? state.storedRun.run.warnings
     : [];
   if (planned === undefined) return storedWarnings;
-  const { warnings, keptRevisions } = planned.compared.plan;
+  const { keptRevisions } = planned.compared.plan;
   const { inputWarnings } = map.options;
-  const revision = storedRun.run.revision ?? 0;
   // With lazy inputs the plan does not list the kept results, so keep all warnings.
   const concernsKeptResult = (one: RunWarning) =>
     map.inputs.isLazy || keptRevisions.has(one.revision as number);
-  const planWarnings: RunWarning[] = [
+  return [
     ...(inputWarnings?.map((text) => ({ of: "inputs", text }) as const) ??
       storedWarnings.filter((one) => one?.of === "inputs")),
     ...storedWarnings.filter((one) => one?.of === "calls" && concernsKeptResult(one)),
-    ...warnings.map((text) => ({ of: "files", text }) as const),
   ];
-  const interpreterWarning = await changedInterpreterWarning(map, run);
-  if (interpreterWarning === undefined) return planWarnings;
-  // Attach the warning to the oldest kept revision, so that it lasts as long as those results.
-  return withWarning(planWarnings, {
-    of: "calls",
-    text: interpreterWarning,
-    revision: Math.min(revision, ...keptRevisions),
-  });
 }
-
-async function changedInterpreterWarning(
-  map: MapOnDisk,
-  run: OwnedRun,
-): Promise<string | undefined> {
-  const { python: later, advice } = map.options;
-  const isMixed = run.kept.size > 0 && run.kept.size < map.inputs.count;
-  if (typeof later !== "string" || !isMixed) return undefined;
-  const { python: earlier } = await earlierOptions(run.storedRun.paths);
-  if (typeof earlier !== "string" || isSameInterpreter(earlier, later)) return undefined;
-  const option = spellingFor(advice)("python");
-  const mixture = `earlier results were computed by the interpreter ${earlier}, and later ones by ${later}`;
-  return `${mixture}; ${option} chooses one`;
-}
-
-/**
- * Whether two paths name one interpreter, like `python` and `python3`. The folders must match, since
- * different virtual environments link to the same binary.
- */
-const isSameInterpreter = (a: string, b: string): boolean =>
-  dirname(a) === dirname(b) && (a === b || isSameFile(a, b));
 
 /** Appends a warning, unless it is a duplicate or the list is full. */
 function withWarning(warnings: RunWarning[], warning: RunWarning): RunWarning[] {

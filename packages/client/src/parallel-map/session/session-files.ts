@@ -1,35 +1,45 @@
-// Maintains the record of a run's input and code files during a session. Records the file versions of the
-// plan, hashes them while the cluster starts, tells workers which files to watch, and finally detects
-// changes made during the calls.
+// Maintains the record of a run's dependencies during a session. Records what the plan has found, hashes files
+// while the cluster starts, tells workers what to watch, and finally detects changes made during the calls.
 
 import { join } from "node:path";
-import { filesOf, hashFile, observationOff, readDeclared, type WatchRules } from "@acme/calls";
+import { hashFile, machineId, readDeclared, variableState, type WatchRules } from "@acme/calls";
 import {
   FileRecord,
   type FileStamp,
-  type FileVersion,
+  firstOf,
   type HashFiles,
   hasSameContent,
   isOlderRun,
   type MatchedCalls,
   mergeObservations,
-  Observations,
   type ObservedLine,
   plan,
   type ResultInfo,
   readSource,
+  reasonTexts,
+  rerunLimits,
   type Source,
+  snapshotOf,
   storedSource,
   taskIdAt,
 } from "@acme/runs";
 import type { Client } from "../../client.js";
 import { commandSpec } from "../../command/command.js";
-import { getPythonInfo } from "../../python/python-function.js";
+import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { displayPath } from "../rerun/call-files.js";
 import { commandCodeFiles } from "../rerun/code-files.js";
-import { pathsPerCall, unobservableReason } from "../rerun/observation.js";
+import type { Comparison } from "../rerun/compare-run.js";
+import { listNearby, nearbyRoots } from "../rerun/nearby-files.js";
+import {
+  entriesPerCall,
+  expectedGap,
+  gapOfAllCalls,
+  isObservationOn,
+  runsOnDask,
+} from "../rerun/observation.js";
 import { runsStoredModules } from "../rerun/python-files.js";
-import { inspectFiles, loadObservations, type RunFiles } from "../rerun/run-files.js";
+import { spellChoices } from "../rerun/refusal.js";
+import { ignoreMatcher, inspectFiles, type RunFiles } from "../rerun/run-files.js";
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 
@@ -54,6 +64,43 @@ export const hashOnWorkers =
 
 const storedSources = ({ paths }: OwnedRun["storedRun"], { watched }: FileRecord): Source[] =>
   (watched?.sources ?? []).map(([path, sha256]) => storedSource(paths, path, sha256));
+
+/** Records the versions, settings and acceptances of a plan. */
+function recordPlan(map: MapOnDisk, compared: Comparison, revision: number): void {
+  const { record, files, codeFiles, plan: planned, results } = compared;
+  const { survey, evidence } = files;
+  const { update, isRepeat, acceptNewCode, acceptChanges } = map.options.resume ?? {};
+  const acceptVersion = (path: string) =>
+    record.table.accept(path, evidence.today.file(path), revision);
+  for (const path of planned.newVersions) acceptVersion(path);
+  for (const path of codeFiles.scripts) {
+    const [latest, now] = [record.table.latest(path), survey.present.get(path)];
+    if (now !== undefined && !(latest && hasSameContent(latest, now))) acceptVersion(path);
+  }
+  const replacesOldCode = update && !isRepeat && !acceptNewCode;
+  record.acceptances = [
+    ...record.acceptances.filter(({ untilUpdate }) => !(untilUpdate && replacesOldCode)),
+    ...planned.acceptances.map((one) => ({ ...one, revision })),
+  ];
+  const { inputFiles = acceptChanges ? record.inputFiles.map(([path]) => path) : undefined } =
+    map.options;
+  if (inputFiles !== undefined || compared.calls.isRevised)
+    record.inputFiles = (inputFiles ?? []).map((path) => [path, survey.hashOf(path) ?? ""]);
+  const inUse = new Set(
+    Array.from(results.values(), (one) => Math.max(one.revision, evidence.earlierUntil)),
+  );
+  for (const one of record.revisions.values()) {
+    // The list of changed files tells the next snapshot which files the calls keep rewriting.
+    const snapshot = one.snapshot && { files: [], changed: one.snapshot.changed };
+    if (!inUse.has(one.revision)) record.revisions.set(one.revision, { ...one, snapshot });
+  }
+  if (planned.pending.length > 0 || map.inputs.isLazy)
+    record.revisions.set(revision, {
+      revision,
+      settings: evidence.settings,
+      gap: gapOfAllCalls(map),
+    });
+}
 
 export class SessionFiles {
   readonly record: FileRecord;
@@ -88,75 +135,67 @@ export class SessionFiles {
       const record = await FileRecord.read(storedRun, map.cwd);
       return new SessionFiles(map, run, record, storedSources(storedRun, record));
     }
-    const { record, files, codeFiles, plan, lookedMs } = planned.compared;
-    const { survey, dependencies, fileState } = files;
-    const acceptVersion = (path: string) =>
-      record.table.accept(
-        path,
-        {
-          ...(survey.present.get(path) as FileVersion),
-          isHarmless: plan.harmless.has(path) || undefined,
-        },
-        storedRun.run.revision ?? 0,
-      );
-    for (const path of plan.newVersions) acceptVersion(path);
-    for (const path of codeFiles.scripts) {
-      const latest = record.table.latest(path);
-      const now = survey.present.get(path);
-      if (now !== undefined && !(latest && hasSameContent(latest, now))) acceptVersion(path);
-    }
-    const modules = new Set([...codeFiles.modules, ...fileState.observations.modulePaths()]);
+    const {
+      record,
+      files,
+      codeFiles,
+      plan: { pending, staleOutputs },
+      lookedMs,
+    } = planned.compared;
+    recordPlan(map, planned.compared, storedRun.run.revision ?? 0);
+    const modules = new Set([...codeFiles.modules, ...files.evidence.observations.modulePaths()]);
     const sources = runsStoredModules(map)
       ? storedSources(storedRun, record)
       : [...modules].flatMap((path) => readSource(path) ?? []);
-    const isOnDask = getPythonInfo(map.fn) !== undefined && typeof map.options.python !== "string";
     const programScripts = commandSpec(map.fn) === undefined ? [] : codeFiles.scripts;
     const scripts = programScripts.filter((path) => !codeFiles.rewritten?.includes(path));
-    const hasCalls = plan.pending.length > 0 || map.inputs.isLazy;
-    const isObservable = !isOnDask && (commandSpec(map.fn) ?? getPythonInfo(map.fn)) !== undefined;
+    const hasCalls = pending.length > 0 || map.inputs.isLazy;
     // Compile the library here, because the nodes may have no compiler.
-    const isObservationOff =
-      isObservable && hasCalls && unobservableReason(map.options) === observationOff;
-    record.watched = isOnDask
-      ? undefined
-      : {
-          ...(isObservable && { observedSinceMs: record.watched?.observedSinceMs ?? lookedMs }),
-          ...(isObservationOff && { isObservingOff: true }),
-          ...dependencies.perCall,
-          lookedMs: hasCalls ? lookedMs : (record.watched?.lookedMs ?? lookedMs),
-          scripts: scripts.map((path) => [path, survey.present.get(path) as FileStamp]),
-          sources: sources.map(({ path, sha256 }) => [path, sha256]),
-        };
+    const gap = hasCalls ? expectedGap(map) : undefined;
+    record.watched = {
+      observedSinceMs: record.watched?.observedSinceMs,
+      ...(!isObservationOn(map.options) && { isObservingOff: true }),
+      ...(hasCalls && { expectsGaps: gap !== undefined || files.evidence.observations.hasGaps() }),
+      lookedMs: hasCalls ? lookedMs : (record.watched?.lookedMs ?? lookedMs),
+      machine: machineId(),
+      searchPath: files.settings.searchPath,
+      staleOutputs,
+      shared: files.named.sharedFiles,
+      scripts: scripts.map((path) => [path, files.survey.present.get(path) as FileStamp]),
+      sources: runsOnDask(map) ? [] : sources.map(({ path, sha256 }) => [path, sha256]),
+    };
     return new SessionFiles(map, run, record, sources);
   }
 
-  /**
-   * The rules for watching files on workers. Undefined on Dask's workers, and for a run detached by an
-   * earlier release.
-   */
+  /** The rules for observing calls on workers. Undefined on Dask's workers, and for a run that 0.2 has detached. */
   get rules(): WatchRules | undefined {
-    const { fn, options, cwd } = this.#map;
+    const { fn, options, cwd, inputs } = this.#map;
     const { storedRun, calls } = this.#run;
+    const { paths, run } = storedRun;
     const { watched } = this.record;
-    if (watched === undefined) return undefined;
+    if (watched === undefined || runsOnDask(this.#map)) return undefined;
+    const { lookedMs, machine, searchPath, shared, staleOutputs = [] } = watched;
+    const resultPrefixes = [`${paths.name}_`, `.${paths.name}`].map((name) =>
+      join(paths.payload, name),
+    );
     return {
-      folder: storedRun.paths.observed,
+      ...{ cwd, lookedMs, machine, searchPath, shared, staleOutputs },
+      folder: paths.observed,
       results: [
-        storedRun.paths.container,
-        join(storedRun.paths.payload, `${storedRun.paths.name}_`),
+        paths.container,
+        ...resultPrefixes,
+        ...(paths.payload === paths.folder ? [] : [`${paths.payload}/`]),
       ],
-      revision: storedRun.run.revision ?? 0,
-      syncs: storedRun.run.fsync,
+      revision: run.revision ?? 0,
+      syncs: run.fsync,
       replaces: calls.filter(({ newest }) => newest).length > this.#run.kept.size,
-      countsAttempts: watched.countsAttempts,
-      nativePaths: watched.isObservingOff ? undefined : pathsPerCall(this.#map.inputs.count),
-      cwd,
-      lookedMs: watched.lookedMs,
-      shared: watched.shared,
-      folders: new Set(watched.folders),
+      preloads: !watched.isObservingOff,
+      entriesPerCall: entriesPerCall(inputs.count),
       sources: new Map(watched.sources),
+      // A coordinator has the environment of the program that submitted its run.
+      variables: new Map(Object.keys(process.env).map((name) => [name, variableState(name)])),
       command: commandSpec(fn),
-      needs: readDeclared(options)?.needs ?? [],
+      declared: readDeclared(options),
     };
   }
 
@@ -164,8 +203,8 @@ export class SessionFiles {
   get ownerObservations(): ObservedLine[] {
     const { planned, storedRun } = this.#run;
     const { files, plan } = planned?.compared ?? {};
-    // Unwatched calls do not record their start, so mark all outdated calls as started now.
-    const unwatched = this.record.watched === undefined ? [...(plan?.outdated.values() ?? [])] : [];
+    // Dask's workers do not record the start of a call, so mark all outdated calls as started now.
+    const unwatched = runsOnDask(this.#map) ? [...(plan?.outdated.values() ?? [])] : [];
     const revision = storedRun.run.revision ?? 0;
     const started = unwatched.flat().map((i) => ({ state: "started", i, revision }) as const);
     return [...(files?.unrecorded ?? []), ...started];
@@ -179,13 +218,16 @@ export class SessionFiles {
   }
 
   /**
-   * Starts hashing the large files on workers, or in this process if there is no client. Call this before
-   * sending calls.
+   * Saves the record, and starts hashing the large files on workers, or in this process if there is no client.
+   * Call this just before sending calls.
    */
-  begin(client: Client | undefined): void {
+  async begin(client: Client | undefined): Promise<void> {
+    this.#beginSnapshot();
+    await this.save();
     const hash = client === undefined ? hashLocally : hashOnWorkers(client);
     this.#largeFileHashing = (async () => {
-      const { survey } = await this.#recheckFiles(this.#run.kept, undefined, this.#run.planned);
+      const { survey } =
+        this.#run.planned?.compared.files ?? (await this.#inspect(this.#run.kept, false));
       const largePaths = await survey.hashRest(
         (path) => this.record.table.latest(path) !== undefined,
       );
@@ -194,6 +236,35 @@ export class SessionFiles {
       // Ignore errors. A file without a hash counts as changed if its timestamp changes, which is wasteful
       // but safe.
     })().catch(() => undefined);
+  }
+
+  /**
+   * Takes the snapshot for calls that may not be fully observed. That is left until now, because an earlier job
+   * of a pipeline may have written their inputs since the plan.
+   */
+  #beginSnapshot(): void {
+    const { record } = this;
+    const { run, paths } = this.#run.storedRun;
+    const { fn, cwd } = this.#map;
+    const current = record.revisions.get(run.revision ?? 0);
+    // A coordinator that takes over goes on with its predecessor's.
+    if (
+      record.watched?.expectsGaps === undefined ||
+      record.watched.startedMs !== undefined ||
+      !current
+    )
+      return;
+    const { expectsGaps } = record.watched;
+    record.watched = { ...record.watched, startedMs: Date.now() };
+    if (!expectsGaps && commandSpec(fn) === undefined) return;
+    const timeLimitMs = expectsGaps ? undefined : rerunLimits.spareSnapshotMs;
+    const rules = { paths, cwd, isIgnored: ignoreMatcher(run.ignore, cwd), timeLimitMs };
+    const listing = listNearby(nearbyRoots(this.#map, this.#codeFiles.folders), rules);
+    if (listing === undefined && !expectsGaps) return;
+    record.revisions.set(current.revision, {
+      ...current,
+      snapshot: { ...snapshotOf(listing), isOpen: true },
+    });
   }
 
   /**
@@ -207,50 +278,61 @@ export class SessionFiles {
     results: ReadonlyMap<number, ResultInfo>,
     { waits }: { readonly waits: boolean },
   ): Promise<readonly string[] | undefined> {
-    const { storedRun } = this.#run;
+    const { storedRun, planned, owner } = this.#run;
     // A detached run's coordinator checks even if it sent no call, since earlier coordinators may have run
     // them all.
-    const hadCalls = this.#largeFileHashing !== undefined || this.#run.planned === undefined;
+    const hadCalls = this.#largeFileHashing !== undefined || planned === undefined;
     if (!hadCalls || isOlderRun(storedRun.run)) return undefined;
     if (waits) await this.#largeFileHashing;
-    const observations = await loadObservations(storedRun, this.#map.cwd);
-    const files = await this.#recheckFiles(results, observations, undefined);
-    const { survey, dependencies, fileState, ofMap, unrecorded } = files;
-    const readPaths = new Set(
-      [...observations.reads(), ...observations.namedReads()].map(([path]) => path),
-    );
+    const files = await this.#inspect(results, true);
+    const { survey, evidence, ofMap, unrecorded } = files;
     // Skip hashing after Ctrl-C. The next plan hashes the files that are still unchanged.
-    if (waits) await survey.hashRest((path) => readPaths.has(path));
-    const outputs = [...dependencies.products].flatMap(([at, all]) => (results.has(at) ? all : []));
-    for (const pattern of new Map(outputs.map((one) => [one.path, one])).values()) {
-      const matchedFiles = filesOf(pattern) ?? [];
-      if (matchedFiles[0] !== pattern.path)
-        this.record.products.set(pattern.path, matchedFiles.length);
-    }
+    const { opened, outputs } = evidence.observations;
+    if (waits) await survey.hashRest((path) => opened.has(path));
+    if (waits)
+      await survey.hashRest((path) => outputs.has(path) || !this.record.table.latest(path));
     // Ignore write errors, since a full disk is reported when a result cannot be written.
-    await mergeObservations(this.#run.owner, storedRun.paths, unrecorded).catch(() => undefined);
+    await mergeObservations(owner, storedRun.paths, unrecorded).catch(() => undefined);
     await this.save().catch(() => undefined);
-    const { sha256: version = "", doubt } = storedRun.run.code.at(-1) ?? {};
-    const state = {
-      revision: storedRun.run.revision ?? 0,
-      accepted: storedRun.calls,
-      hasNoFileTable: false,
-    };
-    const { warnings } = plan(
-      { ...state, results: this.#keyByTaskId(results), files: fileState },
+    const { revision = 0, code } = storedRun.run;
+    const { blocking, blockingCode, doubtful } = plan(
+      {
+        revision,
+        accepted: storedRun.calls,
+        hasNoFileTable: false,
+        results: this.#keyByTaskId(results),
+        evidence,
+      },
       {
         ...ofMap,
+        ...{
+          update: false,
+          acceptsNewCode: false,
+          accepts: "nothing",
+          redoesDoubtful: false,
+          isReview: true,
+        },
         missingProducts: new Map(),
-        count: this.#map.inputs.isLazy ? 0 : this.#map.inputs.count,
+        count: this.#map.inputs.isLazy ? undefined : this.#map.inputs.count,
         calls: this.#unchangedCalls,
-        code: { version, change: undefined, doubt },
-        update: false,
-        acceptsNewCode: false,
-        isReview: true,
+        code: { version: code.at(-1)?.sha256 ?? "", change: undefined },
+        gap: undefined,
         redo: new Set(),
       },
     );
-    return [...this.#changedScriptWarnings(files), ...warnings];
+    const { update, redoDoubtful } = spellChoices(this.#map);
+    const nameCalls = makeCallsFormatter(scriptArrayIndices(this.#map), storedRun.calls);
+    const warn = (state: string, reasons: typeof doubtful, option: string) =>
+      reasons.size === 0
+        ? []
+        : [
+            `some results are ${state} (${firstOf(reasonTexts(reasons, nameCalls), "; ")}): ${option} computes them again`,
+          ];
+    return [
+      ...this.#changedScriptWarnings(files),
+      ...warn("outdated", new Map([...blockingCode, ...blocking]), update),
+      ...warn("doubtful", doubtful, redoDoubtful),
+    ];
   }
 
   /**
@@ -284,32 +366,25 @@ export class SessionFiles {
     return new Map([...results].map(([at, result]) => [taskIdAt(calls, at), result]));
   }
 
-  /**
-   * Checks the run's files again.
-   *
-   * @param observations - the file accesses that calls recorded; undefined before the calls have run, when
-   *   only the files named in their arguments matter
-   */
-  async #recheckFiles(
+  get #codeFiles() {
+    return this.#run.planned?.compared.codeFiles ?? commandCodeFiles(this.#map.fn);
+  }
+
+  /** @param results - by position */
+  async #inspect(
     results: ReadonlyMap<number, ResultInfo>,
-    observations: Observations | undefined,
-    planned: OwnedRun["planned"],
+    hasEndedCalls: boolean,
   ): Promise<RunFiles> {
     await this.#smallFileHashing;
-    if (planned !== undefined) return planned.compared.files;
-    const map = this.#map;
-    const { storedRun } = this.#run;
-    const code = this.#run.planned?.compared.codeFiles ?? commandCodeFiles(map.fn);
     return inspectFiles({
-      map,
-      storedRun,
+      map: this.#map,
+      storedRun: this.#run.storedRun,
       calls: this.#unchangedCalls,
       results: this.#keyByTaskId(results),
       record: this.record,
-      observations: observations ?? new Observations(),
-      code,
+      code: this.#codeFiles,
       activeUntilMs: Number.POSITIVE_INFINITY,
-      hasUnwatchedCalls: observations !== undefined,
+      hasEndedCalls,
       hashOnWorkers: undefined,
     });
   }

@@ -66,8 +66,11 @@ export class ProvenanceWriter {
   /** @param after - the file gets its final name only once this promise has resolved */
   async write(progress: SessionProgress, after?: Promise<unknown>): Promise<void> {
     const { map, run } = this.#setup;
-    const { client, signal, attributes, inputWarnings, ...options } = map.options;
+    const { client, signal, attributes, inputWarnings, inputFiles, ...options } = map.options;
     const start = { ...this.#setup.start, git: this.#git };
-    await writeProvenance(run.storedRun, { ...progress, start, options }, after);
+    const reasons = run.planned?.compared.plan.accepted ?? [];
+    const accepted = Array.from(reasons, ([change, calls]) => ({ change, calls }));
+    const session = { ...progress, start, options, ...(accepted.length > 0 && { accepted }) };
+    await writeProvenance(run.storedRun, session, after);
   }
 }

@@ -55,7 +55,7 @@ export async function readSessionSetup(
   const errorFiles = await namesIn(paths.errors);
   const taken = await readTaken(paths);
   const files = await SessionFiles.create(map, run);
-  const warnings = await warningsOfPlan(map, run);
+  const warnings = warningsOfPlan(map, run);
   const { codeFiles } = run.planned?.compared ?? {};
   const idiomWarnings =
     codeFiles && run.kept.size < map.inputs.count ? batchIdiomWarnings(map, codeFiles) : [];

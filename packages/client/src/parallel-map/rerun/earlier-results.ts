@@ -1,0 +1,81 @@
+// Starts to track what earlier releases did not record of their results. It counts in the state in which this
+// release first sees it, so that an upgrade neither stops a run nor computes anything.
+import { isSecret, softwareVersion, variableState } from "@acme/calls";
+import {
+  absentFile,
+  countsUnder,
+  type Evidence,
+  type FileRecord,
+  type ObservedLine,
+  type Output,
+  type ResultInfo,
+  type StoredRun,
+  snapshotOf,
+  stampOf,
+  type ValueDependency,
+  wholeRun,
+} from "@acme/runs";
+import { storedCommand } from "./stored-code.js";
+
+interface EarlierRun {
+  readonly storedRun: StoredRun;
+  readonly record: FileRecord;
+  readonly results: ReadonlyMap<number, ResultInfo>;
+}
+
+/**
+ * Completes the record, unless that has been done.
+ *
+ * @returns the observations to add once a plan is accepted
+ */
+export async function adoptEarlierResults(
+  run: EarlierRun,
+  evidence: Evidence,
+): Promise<ObservedLine[]> {
+  const { storedRun, record, results } = run;
+  const { earlierUntil: revision, observations, cwd } = evidence;
+  if (revision < 0 || record.revisions.has(revision)) return [];
+  const software = [...observations.common.values()]
+    .flat()
+    .flatMap(([kind, path]): ValueDependency[] =>
+      kind === "software" ? [[kind, path, softwareVersion(path)]] : [],
+    );
+  const settings = new Map(
+    [...evidence.settings, ...software, ...(await scriptVariables(storedRun))].map((entry) => [
+      entry[1],
+      entry,
+    ]),
+  );
+  const snapshot = results.size === 0 ? undefined : snapshotOf(evidence.listing());
+  record.revisions.set(revision, { revision, settings: [...settings.values()], snapshot });
+  acceptOlderCode(run, revision);
+  const outputs = [...observations.outputs].flatMap(([path, { stamp }]): Output[] =>
+    stamp === undefined ? [[path, "made", stampOf(path) ?? absentFile]] : [],
+  );
+  return outputs.length === 0
+    ? []
+    : [{ state: "failed", i: wholeRun, revision, cwd, t: Date.now(), outputs }];
+}
+
+/** `acme sbatch` stored its variables with the script. It did not tell an empty one from one that is not set. */
+async function scriptVariables(storedRun: StoredRun): Promise<ValueDependency[]> {
+  const command = await storedCommand(storedRun).catch(() => undefined);
+  return Object.entries(command?.script?.inherited ?? {}).map(([name, hash]) => {
+    const isAsToday = isSecret(name) || (hash === "" && process.env[name] === "");
+    return ["variable", name, isAsToday ? variableState(name) : hash];
+  });
+}
+
+/** Results of older code were valid because the user had accepted the newer code, unless a doubt is noted. */
+function acceptOlderCode({ storedRun, record, results }: EarlierRun, revision: number): void {
+  const { sha256 = "", doubt } = storedRun.run.code.at(-1) ?? {};
+  const lastPlan = { revision, pending: new Set(storedRun.calls.pending) };
+  const calls = [...results].flatMap(([id, result]) =>
+    result.codeHash !== sha256 && countsUnder(lastPlan, id, result.revision) ? id : [],
+  );
+  if (doubt !== undefined || calls.length === 0) return;
+  record.acceptances = [
+    ...record.acceptances,
+    { revision, calls, states: [["version", "", sha256]], untilUpdate: true },
+  ];
+}

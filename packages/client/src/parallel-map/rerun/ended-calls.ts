@@ -1,0 +1,86 @@
+// Records what only the owner of a run can see once its calls have ended: the outputs of calls that were not
+// fully observed, and the final state of the files that several calls have written. After a crash, the next
+// plan does this.
+import {
+  absentFile,
+  closeSnapshot,
+  type Evidence,
+  type FileRecord,
+  hasSameSizeAndTime,
+  type Observations,
+  type ObservedLine,
+  type Output,
+  snapshotBefore,
+  stampOf,
+  wholeRun,
+} from "@acme/runs";
+
+export interface EndedCalls {
+  readonly record: FileRecord;
+  readonly observations: Observations;
+  readonly revision: number;
+  readonly cwd: string;
+  /** The latest time at which they may have been running. */
+  readonly untilMs: number;
+  readonly listing: Evidence["listing"];
+  /** Whether `makes` or the text of a batch script names a path as an output. */
+  isDeclared(path: string): boolean;
+}
+
+export function linesAfterCalls(ended: EndedCalls): ObservedLine[] {
+  const { observations, revision, cwd } = ended;
+  const outputs = [...endSnapshot(ended), ...sharedOutputs(ended)];
+  // The line must be the last, whatever the clocks of the workers say.
+  const t = outputs.reduce(
+    (ms, [path]) => Math.max(ms, observations.outputs.get(path)?.last.endedMs ?? 0),
+    Date.now(),
+  );
+  return outputs.length === 0
+    ? []
+    : [{ state: "failed", i: wholeRun, revision, cwd, t: t + 1, outputs }];
+}
+
+/** A database may change once more when its last user closes it, and NFS shows each host another size. */
+function sharedOutputs({ observations, revision, untilMs }: EndedCalls): Output[] {
+  return [...observations.outputs].flatMap(([path, { stamp, last, writers }]): Output[] => {
+    const isShared = writers.some(({ attempt: { id } }) => id !== last.id && id !== wholeRun);
+    if (
+      stamp === undefined ||
+      last.revision !== revision ||
+      !isShared ||
+      writers[0]?.how === "folder"
+    )
+      return [];
+    const now = stampOf(path) ?? absentFile;
+    return hasSameSizeAndTime(stamp, now) || (now.ctimeMs ?? 0) > untilMs
+      ? []
+      : [[path, "made", now]];
+  });
+}
+
+/** Keeps the snapshot only if a call needs it. Returns the outputs that it shows, and that no call has recorded. */
+function endSnapshot(ended: EndedCalls): Output[] {
+  const { record, observations, revision, untilMs, isDeclared } = ended;
+  const current = record.revisions.get(revision);
+  if (current === undefined || (current.snapshot && !current.snapshot.isOpen)) return [];
+  if (current.gap === undefined && !observations.hasGaps(revision)) {
+    record.revisions.set(revision, { ...current, snapshot: undefined });
+    return [];
+  }
+  const listing = ended.listing();
+  const start = current.snapshot ?? snapshotBefore(listing, record.watched?.startedMs ?? 0);
+  if (listing === undefined || start.files === undefined) {
+    record.revisions.set(revision, { ...current, snapshot: { files: undefined } });
+    return [];
+  }
+  const changed = [...record.revisions.values()].flatMap(({ snapshot }) => snapshot?.changed ?? []);
+  const isOutput = (path: string) => observations.outputs.has(path) || isDeclared(path);
+  const { snapshot, outputs } = closeSnapshot(
+    { ...start, changed },
+    { listing, untilMs, isOutput },
+  );
+  record.revisions.set(revision, { ...current, snapshot });
+  return outputs.filter(
+    ([path, , stamp]) => observations.outputs.get(path)?.stamp?.mtimeMs !== stamp?.mtimeMs,
+  );
+}

@@ -1,0 +1,89 @@
+// Finds the dependencies that the submitting program knows for all calls of a map: the variables and shell
+// functions that a command's text names, and the interpreter of a function.
+import { readFileSync, realpathSync } from "node:fs";
+import { basename, dirname } from "node:path";
+import { type CommandSpec, softwareVersion, templateText, variableState } from "@acme/calls";
+import { rerunLimits, stampOf, type ValueDependency } from "@acme/runs";
+import { orElse } from "@acme/runtime/values";
+import { commandSpec } from "../../command/command.js";
+import { getPythonInfo } from "../../python/python-function.js";
+import { displayPath } from "./call-files.js";
+import { detectLanguage, readScriptText } from "./follow-scripts.js";
+import type { ScriptText } from "./mentioned-files.js";
+import type { MapInFolder } from "./run-files.js";
+import { withoutComments } from "./script-languages.js";
+import { scriptVariables } from "./script-variables.js";
+
+export interface MapSettings {
+  readonly entries: readonly ValueDependency[];
+  /** The PATH that calls get. Undefined if they set their own, so that it says nothing about their programs. */
+  readonly searchPath: string | undefined;
+}
+
+const setsSearchPath =
+  /\b(?:module|ml|conda|(?:micro)?mamba|spack|pixi|activate|use)\b|\bPATH=|(?:source|\.)\s+\S*(?:rc|profile)\b/;
+
+/** @param scripts - the paths of the scripts and programs that a command is known to run */
+export function mapSettings(map: MapInFolder, scripts: readonly string[]): MapSettings {
+  const { fn, options, cwd } = map;
+  const spec = commandSpec(fn);
+  const ownPath = options.prologue === undefined ? process.env.PATH : undefined;
+  if (spec === undefined) {
+    const python =
+      typeof options.python === "string" ? describePython(options.python, cwd) : undefined;
+    const interpreter = getPythonInfo(fn) === undefined ? `Node ${process.versions.node}` : python;
+    return { entries: interpreter ? [["interpreter", "", interpreter]] : [], searchPath: ownPath };
+  }
+  const texts = commandTexts(spec, scripts);
+  const names = spec.script
+    ? Object.keys(spec.script.inherited)
+    : scriptVariables(
+        texts,
+        spec.env.map(([name]) => name),
+      );
+  const hasOwnPath = texts.some(({ text, isShell }) => isShell && setsSearchPath.test(text));
+  return {
+    entries: names.map((name) => ["variable", name, variableState(name)]),
+    searchPath: hasOwnPath ? undefined : ownPath,
+  };
+}
+
+/** Virtual environments link to the same binary, so the folder tells them apart, and the binary the versions. */
+function describePython(executable: string, cwd: string): string {
+  const binary = orElse(() => realpathSync(executable), executable);
+  const folder = orElse(() => realpathSync(dirname(executable)), dirname(executable));
+  // The distribution's updates of its own Python do not count.
+  const build = binary.startsWith("/usr/bin/")
+    ? ""
+    : ` ${softwareVersion(binary).replace(/^#\d+ (.{6}).*/, "(build $1)")}`;
+  return `${basename(binary)}${build} in ${displayPath(folder, cwd)}`;
+}
+
+function commandTexts(
+  { program, args, env, script }: CommandSpec,
+  scripts: readonly string[],
+): ScriptText[] {
+  const words = [program, ...args].map(templateText);
+  const assignments = env.map(([name, value]) => `${name}=${templateText(value)}`);
+  const main =
+    script === undefined
+      ? [...words, ...assignments].join(" ")
+      : withoutComments(script.bytes, "shell");
+  const others = scripts.map((path) => {
+    const language = detectLanguage(path);
+    const text = language ? withoutComments(readScriptText(path), language) : programStrings(path);
+    return { path, text, isShell: language === "shell" };
+  });
+  return [{ path: "", text: main, isShell: true }, ...others];
+}
+
+/** The names that a compiled program may pass to `getenv`. */
+function programStrings(path: string): string {
+  const isSmall = (stampOf(path)?.bytes ?? Infinity) <= rerunLimits.hashedFileBytes;
+  const bytes = isSmall ? orElse(() => readFileSync(path), undefined) : undefined;
+  if (bytes === undefined) return "";
+  if (bytes.toString("latin1", 0, 4) !== "\x7fELF") return readScriptText(path);
+  return Object.keys(process.env)
+    .filter((name) => name.length > 1 && bytes.includes(`\0${name}\0`))
+    .join(" ");
+}

@@ -1,0 +1,34 @@
+// Answers a plan's questions about the present state of files, variables and software.
+import { currentValue, findProgram, variableState } from "@acme/calls";
+import { absentFile, type FileRecord, type FileSurvey, type Today, visibleNames } from "@acme/runs";
+import { getOrInsert } from "@acme/runtime/values";
+import type { MapSettings } from "./settings.js";
+
+interface TodaySources {
+  readonly survey: FileSurvey;
+  readonly record: FileRecord;
+  readonly settings: MapSettings;
+  /** The hashes of the stored modules, if calls run those and not the files. */
+  readonly storedModules: ReadonlyMap<string, string> | undefined;
+}
+
+export function lookAtToday({ survey, record, settings, storedModules }: TodaySources): Today {
+  const names = new Map<string, readonly string[]>();
+  const values = new Map<string, string | undefined>();
+  const readValue: Today["value"] = (kind, name) => {
+    if (kind === "variable") return variableState(name);
+    if (kind === "module") return storedModules?.get(name) ?? survey.hashOf(name) ?? "";
+    if (kind === "interpreter") return settings.entries.find((entry) => entry[0] === kind)?.[2];
+    if (kind === "program") return findProgram(name, settings.searchPath ?? "");
+    return currentValue(kind, name);
+  };
+  return {
+    file(path) {
+      survey.lookAt(path);
+      return survey.present.get(path) ?? absentFile;
+    },
+    withHash: (path, stamp) => record.table.withHash(path, stamp),
+    names: (folder) => getOrInsert(names, folder, () => visibleNames(folder)),
+    value: (kind, name) => getOrInsert(values, `${kind} ${name}`, () => readValue(kind, name)),
+  };
+}
