@@ -68,7 +68,8 @@ export class StaleOutputError extends AcmeError {
     super(
       (spell) =>
         `the call has used ${shown}, which an earlier attempt made before this change: ${reason}. Delete ` +
-        `that output and run again, or give ${spell("resume: { acceptChanges: true }", "--accept-changes")} if it is still right`,
+        "that output and run again, or give " +
+        `${spell("resume: { acceptChanges: true }", "--accept-changes")} if it is still right`,
     );
     this.paths = paths;
   }

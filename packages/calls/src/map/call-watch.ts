@@ -291,8 +291,12 @@ export class CallWatch implements CallFiles {
     if (activity !== undefined) process?.add(activity);
     const gaps = [...(process?.gaps ?? activity?.gaps ?? [])];
     const own = activity?.used ?? [];
+    // A call that fails right after it has missed a file leaves no answer behind for later calls.
+    const last = own.findLast(([kind]) => kind === "path" || kind === "file");
+    const kept =
+      state === "failed" && last?.[2] === "absent" ? own.filter((one) => one !== last) : own;
     const used = [
-      ...(process?.persistent.addCall(own, this.#call.callArgs, attempt.caches) ?? own),
+      ...(process?.persistent.addCall(kept, this.#call.callArgs, attempt.caches) ?? own),
     ];
     const outputs = [
       ...(activity?.outputs ?? []),

@@ -91,8 +91,10 @@ export const cacheSubfolders = [
 export const cacheFolder = /\/(?:__pycache__|\.cache|\.acme|\.git|(?:models|datasets)--[^/]+)\//;
 
 /** The files of joblib.Memory, Numba and matplotlib, whose folders the user chooses, and those beside a database. */
-export const cacheFile =
-  /\/func_code\.py$|\/[0-9a-f]{32}\/(?:output\.pkl|metadata\.json)|\.nb[ic]$|\/fontlist-v\d+\.json|-(?:shm|journal)$|\/\.nfs[0-9a-f]+$/;
+export const cacheFiles = [
+  /\/func_code\.py$|\/[0-9a-f]{32}\/(?:output\.pkl|metadata\.json)/,
+  /\.nb[ic]$|\/fontlist-v\d+\.json|-(?:shm|journal)$|\/\.nfs[0-9a-f]+$/,
+];
 
 export const temporaryFolders = ["/tmp", "/var/tmp", "/private/tmp", "/dev/shm"];
 export const temporaryVariables = ["TMPDIR", "TEMP", "TMP", "JOBLIB_TEMP_FOLDER"];
@@ -104,8 +106,10 @@ export const toolTemporaryNames = [
 ];
 
 /** Files in the home folder that set up a login or a tool. */
-export const loginFile =
-  /^\.(?:(?:ba|z|k|t?c)sh\w*|z?profile|z?login|\w*_?hist(?:ory)?|(?:conda|mamba|input|module|wget|curl|net)rc|gitconfig|Xauthority)$/;
+export const loginFiles = [
+  /^\.(?:(?:ba|z|k|t?c)sh\w*|z?profile|z?login|\w*_?hist(?:ory)?)$/,
+  /^\.(?:(?:conda|mamba|input|module|wget|curl|net)rc|gitconfig|Xauthority)$/,
+];
 
 export const packageFolder = /\/(?:site|dist)-packages\//;
 export const libraryFolder = /\/(?:node_modules|lib(?:64)?\/python\d\.\d+t?)\//;

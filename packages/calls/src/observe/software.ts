@@ -13,7 +13,7 @@ const systemPath = /^\/(?:usr\/(?!local\/)|s?bin\/|lib(?:32|64)?\/|etc\/|snap\/|
 
 /** acme itself, and what every Python loads through the `.pth` files of installers. */
 const unrelatedPackage =
-  /^(?:acme_(?:js|dask|abcpy)|_acme_js_commands|_distutils_hack|_virtualenv|__editable__.*|__pycache__|sitecustomize|pip)$/;
+  /^(?:_?acme_(?:js|dask|abcpy)\w*|_distutils_hack|_virtualenv|__editable__.*|__pycache__|sitecustomize|pip)$/;
 
 /** Returns the path that stands for the package or program, or undefined if its version does not count. */
 export function softwareOf(

@@ -182,8 +182,9 @@ export class UserFiles {
       ? this.#placeOfFolder(folder, path)
       : getOrInsert(this.#folderCache, folder, () => this.#placeOfFolder(folder, folder));
     if (place === "installed" || place === "unrelated") return place;
-    if (known.cacheFile.test(path) || name === "slurm.conf") return "unrelated";
-    if (this.#homePrefixes.includes(folder) && known.loginFile.test(name)) return "unrelated";
+    if (known.cacheFiles.some((one) => one.test(path)) || name === "slurm.conf") return "unrelated";
+    if (this.#homePrefixes.includes(folder) && known.loginFiles.some((one) => one.test(name)))
+      return "unrelated";
     return this.#isInstalledLibrary(folder, name) || this.#isInstalledPart(path)
       ? "installed"
       : place;

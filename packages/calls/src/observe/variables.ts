@@ -20,9 +20,9 @@ export const isUsersVariable = (name: string): boolean =>
 
 /** A renewed credential changes no result, and even the hash of a password can give it away. */
 export const isSecret = (name: string): boolean =>
-  /(?:^|_)(?:TOKEN|(?:API|ACCESS|SECRET|PRIVATE)_?KEY(?:_ID)?|SECRET|CREDENTIALS?|PASS|PWD)$|PASSW(?:OR)?D|PASSPHRASE/i.test(
+  /(?:^|_)(?:TOKEN|(?:API|ACCESS|SECRET|PRIVATE)_?KEY(?:_ID)?|SECRET|CREDENTIALS?|PASS|PWD)$/i.test(
     name,
-  );
+  ) || /PASSW(?:OR)?D|PASSPHRASE/i.test(name);
 
 /** Returns "" for a variable that is not set, "set" for a secret one, and otherwise a hash of its value. */
 export function variableState(name: string, env: Environment = process.env): string {

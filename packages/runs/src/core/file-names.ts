@@ -15,10 +15,12 @@ export function typeOf(path: string): string {
   return type.toLowerCase().replace(/^\.\d+/, ".0");
 }
 
-export const isLog = (path: string): boolean =>
-  /\.(?:log(?:\.\d+)?|err|Rout|[oe]\d+(?:\.\d+)?)$|^(?:slurm-.*|nohup)\.out(?:\.old)?$|^(?:.*[._-])?logs?(?:\.txt|\/)?$/i.test(
-    nameOf(path),
-  );
+const logNames = [
+  /\.(?:log(?:\.\d+)?|err|Rout|[oe]\d+(?:\.\d+)?)$/i,
+  /^(?:slurm-.*|nohup)\.out(?:\.old)?$|^(?:.*[._-])?logs?(?:\.txt|\/)?$/i,
+];
+
+export const isLog = (path: string): boolean => logNames.some((one) => one.test(nameOf(path)));
 
 export const isFigure = (path: string): boolean => /\.(?:png|jpe?g|gif|svg|pdf|eps)$/i.test(path);
 

@@ -189,6 +189,8 @@ export interface ComputeOnlyOptions {
   readonly dryRun?: boolean | undefined;
 }
 
+export type MapInFolder = MapDefinition & { readonly cwd: string };
+
 /** The function, inputs and options from which a run is created. */
 export interface MapDefinition {
   readonly fn: (...args: never[]) => unknown;

@@ -18,6 +18,7 @@ import {
 } from "@acme/runs";
 import { ArgumentError } from "../../errors.js";
 import { getPickled } from "../../python/python-function.js";
+import type { MapInFolder } from "../options/compute-options.js";
 import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { displayPath } from "./call-files.js";
 import { type CodeFiles, codeFiles, noCodeFiles } from "./code-files.js";
@@ -27,7 +28,7 @@ import { withoutLists } from "./grown-lists.js";
 import { gapOfAllCalls } from "./observation.js";
 import { runsStoredModules } from "./python-files.js";
 import { findRefusal } from "./refusal.js";
-import { inspectFiles, type MapInFolder, type RunFiles } from "./run-files.js";
+import { inspectFiles, type RunFiles } from "./run-files.js";
 import { type Code, readPickledFunction } from "./stored-code.js";
 
 /** A serialized map and the state of its run. */

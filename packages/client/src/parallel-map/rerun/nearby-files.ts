@@ -13,7 +13,7 @@ import {
 import { entriesIn } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { commandSpec } from "../../command/command.js";
-import type { MapInFolder } from "./run-files.js";
+import type { MapInFolder } from "../options/compute-options.js";
 import { isFolder } from "./script-places.js";
 
 const mountOption =

@@ -11,12 +11,12 @@ import {
 } from "@acme/runs";
 import { pluralize } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
+import type { MapInFolder } from "../options/compute-options.js";
 import { batchIdiomWarnings } from "./batch-habits.js";
 import { displayPath } from "./call-files.js";
 import type { Comparison } from "./compare-run.js";
 import { grownLists } from "./grown-lists.js";
 import { expectedGap } from "./observation.js";
-import type { MapInFolder } from "./run-files.js";
 
 /** Calls that a change concerns. */
 export interface ChangedCalls {
@@ -46,8 +46,9 @@ export interface UpdatePlan {
   readonly watched: readonly string[];
   /** Descriptions of what could not be observed in this map, or is excluded. */
   readonly notWatched: readonly string[];
-  /** @internal The outdated results that stop a repeat, and why some results were not fully observed. */
+  /** @internal The outdated results that stop a repeat. */
   readonly blocking?: readonly ChangedCalls[];
+  /** @internal Why some results were not fully observed. */
   readonly gaps?: readonly string[];
   /** @internal For a batch script, the state of each call, by position. */
   readonly scriptCalls?: readonly { readonly id: number; readonly isKept: boolean }[];

@@ -18,9 +18,9 @@ import {
   DoubtfulResultsError,
   InputsChangedError,
 } from "../errors/map-errors.js";
+import type { MapInFolder } from "../options/compute-options.js";
 import { displayPath } from "./call-files.js";
 import type { InputsComparison } from "./compare-inputs.js";
-import type { MapInFolder } from "./run-files.js";
 
 export interface RefusalFacts {
   readonly map: MapInFolder;
@@ -135,7 +135,8 @@ function uncheckedRefusal({ map, plan, storedRun }: RefusalFacts): Error | undef
   if (plan.unchecked.length === 0 || !update || isRepeat || accepts) return undefined;
   const { needs, acceptChanges, redoDoubtful } = spellChoices(map);
   return new ArgumentError(
-    `${pluralize(plan.unchecked.length, "result")} in ${storedRun.paths.folder} cannot be checked for changes: not all ` +
+    `${pluralize(plan.unchecked.length, "result")} in ${storedRun.paths.folder} ` +
+      "cannot be checked for changes: not all " +
       `files of their calls were observed (${firstOf([...plan.gaps], "; ")}), and there are more than ` +
       `${rerunLimits.snapshotFiles} files that they may have used. Declare their inputs with ${needs}, or give ` +
       `${redoDoubtful} to compute them again, or ${acceptChanges} to keep them`,

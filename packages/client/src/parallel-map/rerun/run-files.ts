@@ -24,7 +24,7 @@ import {
   taskIdAt,
 } from "@acme/runs";
 import picomatch from "picomatch";
-import type { MapDefinition } from "../options/compute-options.js";
+import type { MapInFolder } from "../options/compute-options.js";
 import { displayPath, type NeededFiles } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 import { adoptEarlierResults } from "./earlier-results.js";
@@ -34,8 +34,6 @@ import { listNearby, nearbyRoots } from "./nearby-files.js";
 import { runsStoredModules } from "./python-files.js";
 import { type MapSettings, mapSettings } from "./settings.js";
 import { lookAtToday } from "./today.js";
-
-export type MapInFolder = MapDefinition & { readonly cwd: string };
 
 interface FilesRequest {
   readonly map: MapInFolder;

@@ -7,10 +7,10 @@ import { rerunLimits, stampOf, type ValueDependency } from "@acme/runs";
 import { orElse } from "@acme/runtime/values";
 import { commandSpec } from "../../command/command.js";
 import { getPythonInfo } from "../../python/python-function.js";
+import type { MapInFolder } from "../options/compute-options.js";
 import { displayPath } from "./call-files.js";
 import { detectLanguage, readScriptText } from "./follow-scripts.js";
 import type { ScriptText } from "./mentioned-files.js";
-import type { MapInFolder } from "./run-files.js";
 import { withoutComments } from "./script-languages.js";
 import { scriptVariables } from "./script-variables.js";
 

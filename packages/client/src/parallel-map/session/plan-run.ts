@@ -38,10 +38,10 @@ import type { Wording } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
 import { getPickled, getPythonInfo, sourceFile } from "../../python/python-function.js";
 import { InputsChangedError } from "../errors/map-errors.js";
+import type { MapInFolder } from "../options/compute-options.js";
 import { type MapDefinition, storageRules } from "../options/compute-options.js";
 import { type Comparison, type ComparisonInput, compareRun } from "../rerun/compare-run.js";
 import { type PlanReport, planReport } from "../rerun/plan-report.js";
-import type { MapInFolder } from "../rerun/run-files.js";
 import { serializeCode } from "../rerun/stored-code.js";
 
 /** A map that stores its results in files, with their location. */

@@ -326,7 +326,8 @@ export class SessionFiles {
       reasons.size === 0
         ? []
         : [
-            `some results are ${state} (${firstOf(reasonTexts(reasons, nameCalls), "; ")}): ${option} computes them again`,
+            `some results are ${state} (${firstOf(reasonTexts(reasons, nameCalls), "; ")}): ` +
+              `${option} computes them again`,
           ];
     return [
       ...this.#changedScriptWarnings(files),
