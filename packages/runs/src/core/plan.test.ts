@@ -2,65 +2,106 @@
 // checked against what each call really read. No folder is involved.
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { SimulatedRun } from "./fixtures/simulated-run.js";
-import type { FilesLine } from "./observed-lines.js";
+import { type Asked, SimulatedRun } from "./fixtures/simulated-run.js";
+import type { AttemptLine } from "./observed-lines.js";
+import { planText } from "./plan-text.js";
 
 const inputs = ["a", "b", "c"];
 const update = { update: true };
 
-function finished(observed = (_: SimulatedRun, __: string): Partial<FilesLine> => ({})) {
-  const run = new SimulatedRun(inputs);
-  for (const path of ["a.dat", "b.dat", "c.dat", "d.dat", "atlas", "a.extra"]) run.write(path, "1");
-  for (const input of run.accept()) run.compute(input, observed(run, input));
-  return run;
+function finished(observed = (_: SimulatedRun, __: string): Partial<AttemptLine> => ({})) {
+  const run = new SimulatedRun(inputs, "a.dat, b.dat, c.dat, d.dat, atlas, a.extra");
+  return run.run((input) => observed(run, input));
 }
 
-const outdatedIn = (run: SimulatedRun) => Object.fromEntries(run.plan(update).outdated);
-
 test("nothing is computed again after files were only touched", () => {
-  const run = finished();
-  run.write("a.dat", "1");
-  expect(run.plan(update)).toMatchObject({ kept: 3, pending: [], isRevised: false, warnings: [] });
+  const run = finished((one) => ({ used: one.seen("file atlas") }));
+  run.edit("a.dat=1, atlas=1");
+  expect(run.plan(update)).toMatchObject({ kept: 3, pending: [], isRevised: false });
+  expect(run.verdicts({})).toEqual([]);
 });
 
 test("an edit stops a plain resume, outdates one call, and changes nothing that readers see", () => {
   const run = finished();
-  run.write("b.dat", "2");
+  run.edit("b.dat=2");
   run.inputs = ["d", "b", "a"];
-  expect(run.plan().blocking).toEqual(new Map([["b.dat changed", [1]]]));
+  expect(run.verdicts({})).toEqual(["blocking 1: b.dat changed"]);
   expect(run.plan(update)).toMatchObject({ kept: 1, added: 1, removed: 1, pending: [3, 1] });
-  expect(outdatedIn(run)).toEqual({ "b.dat changed": [1] });
+  expect(run.verdicts()).toEqual(["outdated 1: b.dat changed"]);
   expect(run.done).toEqual(inputs);
 });
 
-const seenNatively = (run: SimulatedRun, path: string, how: "native" | "rewritten" = "native") =>
-  run.readsOf(path).map(([, version]) => [path, version, how] as const);
-
-test("a file that only the preloaded library has seen warns even a strict map, and hides no other change", () => {
-  const run = finished((run, input) => ({
-    reads: input === "a" ? [...seenNatively(run, "a.extra"), ...run.readsOf("atlas")] : [],
-  }));
-  run.write("a.extra", "2");
-  for (const asked of [{}, { update: true, isRepeat: true }]) {
-    const { kept, blocking, warnings } = run.plan({ ...asked, isStrict: true });
-    expect([kept, blocking.size]).toEqual([3, 0]);
-    expect(warnings.join()).toContain("a.extra changed: call 0");
-  }
-  expect(outdatedIn(run)).toEqual({ "a.extra changed": [0] });
-  run.write("atlas", "2");
-  expect(run.plan({ isStrict: true }).blocking).toEqual(new Map([["atlas changed", [0]]]));
+test("a file that a call has opened stops a resume like one that it names", () => {
+  const run = finished((one, input) =>
+    input === "a" ? { used: one.seen("file a.extra, file atlas") } : {},
+  );
+  run.edit("a.extra=2");
+  expect(run.verdicts({})).toEqual(["blocking 0: a.extra changed"]);
+  expect(run.verdicts()).toEqual(["outdated 0: a.extra changed"]);
+  run.edit("a.extra=1, atlas=2");
+  expect(run.verdicts({})).toEqual(["blocking 0: atlas changed"]);
 });
 
-test("a file that one call rewrites is its input, and one that several rewrite is not", () => {
-  const run = finished((run, input) => {
-    const paths = input === "a" ? ["a.extra", "atlas"] : ["atlas"];
-    for (const path of paths) run.write(path, input);
-    return { reads: paths.flatMap((path) => seenNatively(run, path, "rewritten")), wrote: paths };
+/** Call 0 is current, 1 outdated, 2 doubtful, and 3 both. */
+function withAllVerdicts() {
+  const run = new SimulatedRun(["a", "b", "c", "d"], "a.dat, b.dat, c.dat, d.dat, raw/1.csv");
+  run.run((input) => (input >= "c" ? { used: run.seen("listing raw") } : {}));
+  run.edit("b.dat=2, d.dat=2, raw/2.csv");
+  return run;
+}
+
+const blocking = ["blocking 1: b.dat changed", "blocking 3: d.dat changed"];
+const outdated = ["outdated 1: b.dat changed", "outdated 3: d.dat changed"];
+const [doubtful, redone] = ["doubtful 2: raw/2.csv is new", "outdated 2: raw/2.csv is new"];
+
+test.each<[string, Asked, string[], number[]]>([
+  ["a repeat", {}, [...blocking, doubtful], []],
+  ["an update", update, [...outdated, doubtful], [1, 3]],
+  ["a repeat that redoes doubts", { redoesDoubtful: true }, [redone, ...blocking], [2]],
+  [
+    "an update that redoes doubts",
+    { ...update, redoesDoubtful: true },
+    [...outdated, redone],
+    [1, 2, 3],
+  ],
+  ["a repeat that accepts changes", { accepts: "all" }, [], []],
+  ["an update that accepts changes", { ...update, accepts: "doubts" }, outdated, [1, 3]],
+  ["a repeat that accepts new code", { acceptsNewCode: true }, [...blocking, doubtful], []],
+])("what %s does with current, outdated and doubtful results", (_, asked, verdicts, pending) => {
+  const run = withAllVerdicts();
+  expect(run.verdicts(asked).sort()).toEqual(verdicts.toSorted());
+  expect(run.plan(asked).pending).toEqual(pending);
+});
+
+test("the summary of a plan does not count doubtful results as kept", () => {
+  expect(planText(withAllVerdicts().plan(update))).toBe(
+    "1 kept, 0 new, 2 outdated (b.dat changed; d.dat changed), 1 doubtful (raw/2.csv is new)",
+  );
+});
+
+test("nobody is asked twice about an accepted change, but again about the next", () => {
+  const run = withAllVerdicts();
+  expect(Object.fromEntries(run.plan({ accepts: "all" }).accepted)).toEqual({
+    "b.dat changed": [1],
+    "raw/2.csv is new": [2, 3],
+    "d.dat changed": [3],
   });
-  expect(outdatedIn(run)).toEqual({});
-  run.write("a.extra", "corrected");
-  run.write("atlas", "sorted");
-  expect(outdatedIn(run)).toEqual({ "a.extra changed": [0] });
+  expect(run.accept({ accepts: "all" })).toEqual([]);
+  expect([run.verdicts({}), run.verdicts()]).toEqual([[], []]);
+  run.edit("b.dat=3, raw/3.csv");
+  expect(run.verdicts()).toEqual(["outdated 1: b.dat changed", "doubtful 2,3: raw/3.csv is new"]);
+  run.edit("b.dat=1, d.dat=1, -raw/2.csv, -raw/3.csv");
+  expect(run.verdicts()).toEqual([]);
+});
+
+test("a change that was accepted for a result is not accepted for its successor", () => {
+  const run = finished();
+  run.edit("b.dat=2");
+  run.accept({ accepts: "all" });
+  run.edit("b.dat=3");
+  run.run();
+  run.edit("b.dat=2");
+  expect(run.verdicts()).toEqual(["outdated 1: b.dat changed"]);
 });
 
 test("after an undone edit results count again, unless their calls may have written something", () => {
@@ -84,100 +125,123 @@ test("a call that was to be redone stays pending when the run is interrupted", (
   expect(run.plan(update).pending).toEqual([]);
 });
 
+test("a resume goes on with an interrupted update", () => {
+  const run = withAllVerdicts();
+  expect(run.accept({ ...update, redoesDoubtful: true })).toEqual(["b", "c", "d"]);
+  run.compute("b");
+  expect(run.verdicts({})).toEqual([redone, "outdated 3: d.dat changed"]);
+  expect(run.accept({})).toEqual(["c", "d"]);
+});
+
 test("accepted code keeps the results until an update", () => {
   const run = finished();
   run.code = "second";
+  expect(run.verdicts({})).toEqual(["blockingCode 0,1,2: the code changed"]);
   expect(run.accept({ acceptsNewCode: true })).toEqual([]);
+  expect(run.verdicts({})).toEqual([]);
   expect(run.plan({ update: true, acceptsNewCode: true }).pending).toEqual([]);
-  expect(run.plan(update).pending).toEqual([0, 1, 2]);
+  expect(run.verdicts()).toEqual(["outdated 0,1,2: made by an earlier version of the code"]);
 });
 
 test("each result keeps the version of a file that it read", () => {
   const run = finished((one, input) => {
-    if (input === "b") one.write("atlas", "2");
-    return { reads: one.readsOf("atlas") };
+    if (input === "b") one.edit("atlas=2");
+    return { used: one.seen("file atlas") };
   });
-  expect(run.plan().blocking.size).toBe(0);
-  expect(run.plan().warnings).toEqual([expect.stringContaining("atlas changed: call 0")]);
-  expect(outdatedIn(run)).toEqual({ "atlas changed": [0] });
+  expect(run.verdicts({})).toEqual(["blocking 0: atlas changed"]);
+  expect(run.verdicts()).toEqual(["outdated 0: atlas changed"]);
   run.ignored.add("atlas");
-  expect(outdatedIn(run)).toEqual({});
+  expect(run.verdicts()).toEqual([]);
 });
 
 test("a file that one call opened counts for the later calls of its process only", () => {
   const run = finished((one, input) => {
-    const reads = input === "b" ? one.readsOf("atlas") : [];
-    return { process: "first", reads, lasting: reads };
+    const used = input === "b" ? one.seen("file atlas") : [];
+    return { process: "first", used, persistent: used };
   });
-  run.write("atlas", "2");
-  expect(outdatedIn(run)).toEqual({ "atlas changed": [1, 2] });
+  run.edit("atlas=2");
+  expect(run.verdicts()).toEqual(["outdated 1,2: atlas changed"]);
 });
 
 test("a module that one call imported counts for all", () => {
-  const run = finished((_, input) => (input === "c" ? { modules: [["atlas", "1"]] } : {}));
-  expect(outdatedIn(run)).toEqual({});
-  run.write("atlas", "2");
-  expect(outdatedIn(run)).toEqual({ "atlas changed": [0, 1, 2] });
+  const run = finished((one, input) => (input === "c" ? { common: one.seen("module atlas") } : {}));
+  expect(run.verdicts()).toEqual([]);
+  run.edit("atlas=2");
+  expect(run.verdicts()).toEqual(["outdated 0,1,2: atlas changed"]);
 });
 
-test("files that calls write are not dependencies, and deleted inputs only warn", () => {
-  const run = finished((one) => ({
+test("a file that calls overwrite in turn is not a dependency, even if their process has read it", () => {
+  const run = finished((one, input) => ({
     process: "first",
-    lasting: one.readsOf("atlas"),
-    wrote: ["atlas"],
+    persistent: one.seen("file atlas"),
+    outputs: [one.output("atlas", input)],
   }));
-  run.write("atlas", "2");
-  run.present.set("a.dat", undefined);
-  expect(run.plan(update)).toMatchObject({ kept: 3, warnings: [expect.stringMatching(/a\.dat$/)] });
+  run.edit("atlas=2");
+  expect(run.verdicts()).toEqual([]);
 });
 
 test("a cache that one call wrote passes changes on to the calls that read it", () => {
   const run = finished((one, input) => {
-    if (input !== "a") return { reads: one.readsOf("cache") };
-    const reads = one.readsOf("atlas");
-    one.write("cache", "from 1");
-    return { process: "first", reads, lasting: reads, wrote: ["cache"] };
+    if (input !== "a") return { used: one.seen("file cache") };
+    const used = one.seen("file atlas");
+    return { process: "first", used, persistent: used, outputs: [one.output("cache", "from 1")] };
   });
-  expect(outdatedIn(run)).toEqual({});
-  run.write("a.dat", "2");
-  expect(outdatedIn(run)).toEqual({ "a.dat changed": [0] });
-  run.write("a.dat", "1");
-  run.write("atlas", "2");
-  expect(outdatedIn(run)).toEqual({ "atlas changed": [0, 1, 2] });
-  run.write("atlas", "1");
-  run.write("cache", "edited");
-  expect(outdatedIn(run)).toEqual({ "cache changed": [1, 2] });
+  expect(run.verdicts()).toEqual([]);
+  run.edit("a.dat=2");
+  expect(run.verdicts()).toEqual(["outdated 0,1,2: a.dat changed"]);
+  run.edit("a.dat=1, atlas=2");
+  expect(run.verdicts()).toEqual(["outdated 0,1,2: atlas changed"]);
+  run.edit("atlas=1, cache=edited");
+  expect(run.verdicts()).toEqual(["outdated 1,2: cache changed"]);
 });
 
-test("a file that changes during its call is an edit, unless most calls' files do", () => {
-  const changing = (changes: (input: string) => boolean) =>
-    finished((one, input) => {
-      const named = one.readsOf(`${input}.dat`);
-      if (!changes(input)) return {};
-      one.write(`${input}.dat`, "2");
-      return { named, changed: [`${input}.dat`] };
-    });
-  expect(outdatedIn(changing((input) => input === "b"))).toEqual({ "b.dat changed": [1] });
-  const warnings = [expect.stringContaining("counts as output")];
-  expect(changing(() => true).plan(update)).toMatchObject({ kept: 3, warnings });
+test.each([
+  [["b"], ["outdated 1: b.dat changed"]],
+  [inputs, inputs.map((input, at) => `outdated ${at}: ${input}.dat changed`)],
+])("a file that somebody else changes during its call is an edit: %j", (changed, verdicts) => {
+  const run = finished((one, input) => {
+    const used = one.seen(`named ${input}.dat`);
+    if (changed.includes(input)) one.edit(`${input}.dat=2`);
+    return { used };
+  });
+  expect(run.verdicts()).toEqual(verdicts);
+});
+
+test("a call that starts after an edit of its file has the edited version", () => {
+  const run = finished((one, input) => {
+    if (input === "a") one.edit("b.dat=2");
+    return { used: one.seen(`named ${input}.dat`) };
+  });
+  expect(run.verdicts()).toEqual([]);
+  run.edit("b.dat=1");
+  expect(run.verdicts()).toEqual(["outdated 1: b.dat changed"]);
 });
 
 test("a call that returns to the inputs runs again if another has written its output meanwhile", () => {
-  const run = finished((_, input) => (input === "a" ? { wrote: ["a.extra"] } : {}));
+  const run = finished((one, input) =>
+    input === "a" ? { outputs: [one.output("a.extra", "a")] } : {},
+  );
   run.inputs = ["b", "c"];
   run.accept();
   run.inputs = inputs;
-  expect(outdatedIn(run)).toEqual({});
-  run.write("a.extra", "2");
-  expect(outdatedIn(run)).toEqual({ "a.extra was overwritten": [0] });
+  expect(run.verdicts()).toEqual([]);
+  run.inputs = ["b", "c", "d"];
+  run.run(() => ({ outputs: [run.output("a.extra", "d")] }));
+  run.inputs = inputs;
+  expect(run.verdicts()).toEqual(["outdated 0: a.extra was overwritten"]);
 });
 
-test("other package versions are reported, and outdate nothing", () => {
-  const run = finished((_, input) => ({
-    environment: { version: "3.12.1", packages: { numpy: input === "a" ? "1.26.4" : "2.1.0" } },
-  }));
-  const warnings = [expect.stringContaining("numpy (1.26.4, 2.1.0)")];
-  expect(run.plan(update)).toMatchObject({ kept: 3, warnings });
+test("a call that returns to the inputs runs again if its output was edited meanwhile", () => {
+  const run = finished((one, input) =>
+    input === "a"
+      ? { outputs: [one.output("a.extra", "a")], used: one.seen("output a.extra") }
+      : {},
+  );
+  run.inputs = ["b", "c"];
+  run.accept();
+  run.inputs = inputs;
+  run.edit("a.extra=2");
+  expect(run.verdicts()).toEqual(["outdated 0: a.extra was overwritten"]);
 });
 
 const everyInput = ["a", "b", "c", "d"];
@@ -194,11 +258,9 @@ const event = fc.oneof(
 
 test("an update computes exactly the calls that would now read something else, or were interrupted", () => {
   const history = fc.property(fc.array(event, { maxLength: 60, size: "max" }), (events) => {
-    const run = new SimulatedRun(inputs);
-    for (const path of ["atlas", ...everyInput.map((input) => `${input}.dat`)])
-      run.write(path, "1");
+    const run = new SimulatedRun(inputs, "atlas, a.dat, b.dat, c.dat, d.dat");
     const wouldUse = (input: string, code: string) =>
-      [...run.readsOf(`${input}.dat`, "atlas").map(([, { sha256 }]) => sha256), code].join();
+      [...run.seen(`module ${input}.dat, module atlas`).map(([, , hash]) => hash), code].join();
     const used = new Map<string, string>();
     let submitted = { code: run.code, waiting: [] as string[] };
     for (const one of [{ type: "update" } as const, ...events, { type: "update" } as const]) {
@@ -207,6 +269,7 @@ test("an update computes exactly the calls that would now read something else, o
       else if (one.type === "edit-code") run.code = one.content;
       else if (one.type === "inputs") run.inputs = one.list;
       else if (one.type === "update") {
+        expect(run.plan(update).doubtful.size).toBe(0);
         submitted = { code: run.code, waiting: run.accept() };
         const isStale = (input: string) => used.get(input) !== wouldUse(input, run.code);
         expect(submitted.waiting).toEqual(run.inputs.filter(isStale));
@@ -214,7 +277,7 @@ test("an update computes exactly the calls that would now read something else, o
       } else if (submitted.waiting.length > 0) {
         const input = submitted.waiting.shift() as string;
         if (one.type === "kill") run.start(input);
-        else run.compute(input, { reads: run.readsOf("atlas") });
+        else run.compute(input, { used: run.seen(`named ${input}.dat, file atlas`) });
         used.set(input, one.type === "kill" ? "half written" : wouldUse(input, submitted.code));
       }
     }
