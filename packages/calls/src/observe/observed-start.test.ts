@@ -15,7 +15,7 @@ import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { observerLimits } from "../limits.js";
 import { hasCompiler, needsCompiler } from "./fixtures/needs-compiler.js";
-import { ObservedStart } from "./observed-start.js";
+import { ObservedStart, observationOff } from "./observed-start.js";
 import { parseRecords } from "./record-file.js";
 
 type Variables = Readonly<Record<string, string>>;
@@ -38,7 +38,7 @@ function runBothWays([program = "", ...args]: readonly string[], { env, prepare 
     return { stdout: String(stdout), stderr: String(stderr), status, signal };
   };
   const expected = run({});
-  const observed = new ObservedStart(start);
+  const observed = new ObservedStart(start, true);
   const actual = run({ ...observed.variables, ...prepare?.(observed.variables) });
   const { text, unavailable } = observed.close();
   expect(unavailable).toBeUndefined();
@@ -56,6 +56,12 @@ function compile(name: string, source: string, ...options: string[]): void {
   const path = fileURLToPath(new URL(`./fixtures/${source}`, import.meta.url));
   execFileSync("cc", ["-w", path, "-o", join(folder, name), ...options]);
 }
+
+it("a program gets no variables if observation is turned off", () => {
+  const start = new ObservedStart({ program: "cat", folder: tmpdir(), env: {} }, false);
+  expect(start.variables).toEqual({});
+  expect(start.close()).toMatchObject({ text: "", unavailable: observationOff });
+});
 
 describe("an observed program", () => {
   beforeEach(needsCompiler);

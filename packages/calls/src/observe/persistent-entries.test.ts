@@ -1,18 +1,26 @@
 // Which later calls depend on a file that an earlier call opened.
 // No file exists.
-import { type FileRead, rerunLimits } from "@acme/runs/write";
+import { type Dependency, rerunLimits } from "@acme/runs/write";
 import { expect, test } from "vitest";
-import { PersistentFiles } from "./lasting-files.js";
+import { PersistentEntries } from "./persistent-entries.js";
 
-const read = (name: string, mtimeMs = 1): FileRead => [`/p7/${name}`, { bytes: 1, mtimeMs }];
-const names = (reads: readonly FileRead[]) => reads.map(([path]) => path.slice("/p7/".length));
+const read = (name: string, mtimeMs = 1): Dependency => [
+  "file",
+  `/p7/${name}`,
+  { bytes: 1, mtimeMs },
+];
+const names = (reads: readonly Dependency[]) => reads.map(([, path]) => path.slice("/p7/".length));
 
+/** Returns a function that makes a call. `lasting` has what that call has added for all later ones. */
 function newProcess() {
-  const files = new PersistentFiles("/p7");
+  const process = new PersistentEntries("/p7");
   return (input: unknown, ...opened: string[]) => {
-    const reads = opened.map((name) => read(name));
-    const counted = files.addCall(reads, [input]);
-    return { reads: names(counted.reads), lasting: names(counted.persistent) };
+    const countBefore = process.entries.length;
+    const used = process.addCall(
+      opened.map((name) => read(name)),
+      [input],
+    );
+    return { reads: names(used), lasting: names(process.entries.slice(countBefore)) };
   };
 }
 
@@ -53,11 +61,12 @@ test("a cached file counts for a pair that has its subject in any place", () => 
 });
 
 test("an unexplained cache hit makes all later calls depend on the cached files", () => {
-  const files = new PersistentFiles("/p7");
+  const files = new PersistentEntries("/p7");
   const call = (subject: string, hits: number, ...opened: string[]) => {
     const reads = opened.map((name) => read(name));
-    const paths = reads.map(([path]) => path);
-    return names(files.addCall(reads, [subject], [{ id: 0, hits, paths }]).persistent);
+    const paths = reads.map(([, path]) => path);
+    files.addCall(reads, [subject], [{ id: 0, hits, paths }]);
+    return names(files.entries);
   };
   expect([call("ann", 0, "ann.txt"), call("ann", 1)]).toEqual([[], []]);
   expect(call("bob", 1, "bob.txt")).toEqual(["ann.txt"]);
@@ -70,11 +79,27 @@ test("a name is a coincidence if the next call has no such file of its own", () 
 });
 
 test("each version of a lasting file is reported once", () => {
-  const files = new PersistentFiles("/p7");
-  expect(files.hasAny).toBe(false);
-  expect(files.addImport([read("a")])).toEqual([read("a")]);
-  expect(files.addCall([read("a"), read("a", 2)], ["x"]).persistent).toEqual([read("a", 2)]);
-  expect(files.hasAny).toBe(true);
+  const files = new PersistentEntries("/p7");
+  expect(files.entries).toEqual([]);
+  files.addImport([read("a")]);
+  expect(files.entries).toEqual([read("a")]);
+  files.addCall([read("a"), read("a", 2)], ["x"]);
+  expect(files.entries).toEqual([read("a"), read("a", 2)]);
+});
+
+test.each<[Dependency, boolean]>([
+  [["listing", "/p7/raw", ["ann/"]], true],
+  [["listing", "/p7/raw/ann", []], false],
+  [["glob", "/p7/raw/*.csv", []], true],
+  [["glob", "/p7/raw/ann/*.csv", []], false],
+  [["path", "/p7/exclude", "absent"], true],
+  [["path", "/p7/ann.exclude", "absent"], false],
+  [["link", "/p7/latest", "v1"], true],
+  [["updated", "/p7/all.db", { bytes: 1, mtimeMs: 1 }], false],
+])("whether %j of the call for ann counts for all later calls: %s", (entry, isLasting) => {
+  const process = new PersistentEntries("/p7");
+  expect(process.addCall([entry], ["ann"])).toEqual([entry]);
+  expect(process.entries).toEqual(isLasting ? [entry] : []);
 });
 
 test("beyond the limit, the files of one value count for all later calls", () => {

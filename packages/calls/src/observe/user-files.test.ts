@@ -1,11 +1,18 @@
 // Which paths count as the user's, among real folders of the kinds that clusters have.
-import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
+import {
+  chownSync,
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { UserFiles } from "./user-files.js";
+import type { Environment } from "./variables.js";
 
 const root = realpathSync(mkdtempSync(join(tmpdir(), "acme-user-files-")));
 const project = join(root, "project");
@@ -17,6 +24,7 @@ for (const path of [
   ...["node-v20.1.0/bin/node", "node-v20.1.0/include/node.h", "pipeline-1.2/bin/align.sh"],
   ...["checkout-1.2/bin/a.sh", "checkout-1.2/lib/a.sh", "checkout-1.2/.git/HEAD"],
   ...["project/tool-1.2/bin/a.sh", "project/tool-1.2/lib/a.sh", "model/lib/libmodel.so"],
+  ...["bin/mine", "project/bin/mine", "tmp/data/a.csv", "tmp/a.csv", "tmp/RtmpAb/a"],
 ]) {
   mkdirSync(dirname(join(root, path)), { recursive: true });
   writeFileSync(join(root, path), "");
@@ -25,11 +33,12 @@ symlinkSync("node-v20.1.0", join(root, "current"));
 
 const absolute = (path: string) => resolve(root, path.replace(/^~/, homedir()));
 
+/** The classifier of a run that this machine has planned, by default after all files were made. */
+const userFiles = (folder: string, env: Environment = {}, lookedMs = Infinity) =>
+  new UserFiles([folder], env, { folder, lookedMs });
+
 describe("UserFiles", () => {
-  const files = new UserFiles([project], {
-    MODULEPATH: `/apps/modules:/apps/more`,
-    PATH: "/lab/bin",
-  });
+  const files = userFiles(project, { MODULEPATH: "/apps/modules:/apps/more" });
 
   it.for([
     ...["conda/bin/gawk", "conda/share/awk/join.awk", "project/venv/bin/activate"],
@@ -47,61 +56,110 @@ describe("UserFiles", () => {
   ])("includes %s", (path) => expect(files.has(absolute(path))).toBe(true));
 
   it("counts the project's folders if the project is itself a virtual environment", () => {
-    const inVenv = new UserFiles([join(project, "venv")], {});
+    const inVenv = userFiles(join(project, "venv"));
     expect(inVenv.has(join(project, "venv/bin/mine.sh"))).toBe(true);
     expect(inVenv.has(join(project, "venv/lib/python3.11/site-packages/a.py"))).toBe(false);
   });
 
   it("counts data in a scratch folder that also serves as TMPDIR", () => {
-    const scratch = new UserFiles(["/lab/project"], { TMPDIR: "/scratch/ada" });
+    const scratch = userFiles("/lab/project", { TMPDIR: "/scratch/ada" });
     const names = ["a.fa", "reads/a.fq", "tmp.x1/a", "RtmpAb/a"];
     const counted = names.filter((name) => scratch.has(`/scratch/ada/${name}`));
     expect(counted).toEqual(["a.fa", "reads/a.fq"]);
   });
 
-  it("counts an executed program unless it is on the PATH outside the project", () => {
-    const programs = ["/lab/bin/align", "/lab/build/align", "/usr/bin/sort"];
-    expect(programs.filter((path) => files.hasProgram(path))).toEqual(["/lab/build/align"]);
+  it("counts data in a scratch folder that also serves as XDG_CACHE_HOME", () => {
+    const counted = (folder: string) => {
+      const scratch = userFiles("/lab/project", { XDG_CACHE_HOME: folder });
+      return ["a.fa", "reads/a.fq", "pip/a"].filter((name) => scratch.has(`${folder}/${name}`));
+    };
+    expect(counted("/scratch/ada")).toEqual(["a.fa", "reads/a.fq"]);
+    expect(counted("/scratch/ada/cache")).toEqual([]);
   });
 
-  it.for(["/lab/project", "/tmp/study/project", "/usr/src/.cache/app"])(
-    "agrees with places.py for a project in %s",
-    (folder) => {
-      const paths = [
-        ...[
-          "a.csv",
-          "../a.csv",
-          ".cache/a",
-          ".acme/a",
-          "__pycache__/a.pyc",
-          "models--a/b",
-          "a.nbi",
-        ],
-        ...["env/site-packages/a/b.csv", "memo/func_code.py", "/data/a.csv", "/etc/passwd"],
-        ...[
-          "/usr/share/a",
-          "/usr/src/other/a",
-          "/tmp/a",
-          "/tmp/data/a",
-          "/tmp/tmpab/a",
-          "/dev/shm/a",
-        ],
-        ...["/var/tmp/a/b", "/node/tmp/a", "/node/tmp/b/c", "/models/a", "~/.keras/a", "~/a.csv"],
-      ].map((path) => resolve(folder, path.replace(/^~/, homedir())));
-      const env = { TMPDIR: "/node/tmp", HF_HOME: "/models" };
-      const texts = join(
-        createRequire(import.meta.url).resolve("@acme/python/package.json"),
-        "../texts",
-      );
-      const program = `import sys, places
-print(*filter(places.Places([sys.argv[1]]).is_users_data, sys.argv[2:]), sep="\\n")`;
-      const ofPython = execFileSync("python3", ["-BS", "-c", program, folder, ...paths], {
-        cwd: texts,
-        env: { ...env, PATH: process.env.PATH, HOME: homedir() },
-        encoding: "utf8",
-      });
-      const ours = new UserFiles([folder], env);
-      expect(paths.filter((path) => ours.has(path))).toEqual(ofPython.trim().split("\n"));
-    },
-  );
+  it("counts a file in a temporary folder if it was there before the run", () => {
+    const paths = ["data/a.csv", "a.csv", "RtmpAb/a", "none/a"].map((name) =>
+      join(root, "tmp", name),
+    );
+    const counted = (lookedMs: number) => {
+      const temporary = userFiles("/lab/project", { TMPDIR: join(root, "tmp") }, lookedMs);
+      return paths.filter((path) => temporary.has(path) && temporary.isTemporary(path));
+    };
+    expect(counted(Infinity)).toEqual(paths.slice(0, 2));
+    expect(counted(0)).toEqual([]);
+  });
+
+  const onPath = userFiles(project, { PATH: `${root}/bin:${project}/bin:/usr/bin` });
+  const isInstalled = (path: string) => onPath.isInstalled(absolute(path), { isExecuted: true });
+
+  it("counts the user's own programs, whether or not they are on the PATH", () => {
+    const programs = [
+      "bin/mine",
+      "project/bin/mine",
+      "/lab/build/align",
+      "conda/bin/gawk",
+      "/usr/bin/sort",
+    ];
+    expect(programs.filter(isInstalled)).toEqual(["conda/bin/gawk", "/usr/bin/sort"]);
+  });
+
+  it("takes another's program on the PATH for installed, unless it is in the project", () => {
+    // Root gives the files away. For all others, root's own program serves.
+    const isRoot = process.getuid?.() === 0;
+    const programs = ["bin/theirs", "project/bin/theirs"];
+    for (const path of programs.map(absolute)) {
+      if (isRoot) writeFileSync(path, "");
+      else symlinkSync("/bin/sh", path);
+      if (isRoot) chownSync(path, 65534, 65534);
+    }
+    expect(programs.filter(isInstalled)).toEqual(["bin/theirs"]);
+  });
+
+  it("does not count tests for the folders of tools, or for those above the project", () => {
+    const folders = [
+      "project/raw",
+      "project/.cache",
+      "project",
+      "/",
+      "~/.local",
+      "env/site-packages",
+    ];
+    expect(folders.filter((path) => files.hasFolder(absolute(path)))).toEqual(["project/raw"]);
+  });
+
+  it.for<[string, string[]]>([
+    ["/lab/project", []],
+    ["/tmp/study/project", []],
+    ["/usr/src/.cache/app", ["/usr/src/other/a"]],
+  ])("tells data from caches and the system for a project in %s", ([folder, beside]) => {
+    // The parent of the last project is a cache.
+    const parent = folder.includes(".cache") ? [] : ["../a.csv"];
+    const data = ["a.csv", "/data/a.csv", "~/a.csv", ...parent, ...beside];
+    const paths = new Set([
+      ...data,
+      ...[
+        "../a.csv",
+        ".cache/a",
+        ".acme/a",
+        "__pycache__/a.pyc",
+        "models--a/b",
+        "a.nbi",
+        "a.db-shm",
+      ],
+      ...["env/site-packages/a/b.csv", "memo/func_code.py", "/etc/passwd", "/usr/share/a"],
+      ...[
+        "/usr/src/other/a",
+        "/tmp/a",
+        "/tmp/data/a",
+        "/tmp/tmpab/a",
+        "/dev/shm/a",
+        "/var/tmp/a/b",
+      ],
+      ...["/node/tmp/a", "/node/tmp/b/c", "/huggingface/a", "/models/hub/a", "~/.keras/a"],
+    ]);
+    const env = { TMPDIR: "/node/tmp", HF_HOME: "/models", HF_HUB_CACHE: "/huggingface" };
+    const ours = userFiles(folder, env, 0);
+    const has = (path: string) => ours.has(resolve(folder, path.replace(/^~/, homedir())));
+    expect([...paths].filter(has)).toEqual(data);
+  });
 });

@@ -12,29 +12,35 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ServedFunction } from "@acme/python";
 import { afterAll, expect, it } from "vitest";
-import type { FileStats } from "../observe/record-file.js";
-import { isGpuDevice, listOpenFiles, ProcessReads } from "./kept-process.js";
+import { isGpuDevice, KeptReads, listOpenFiles } from "./kept-process.js";
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "acme-kept-")));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 const served = { pickled: { folder: "archive" } } as ServedFunction;
 
-function afterReading(path: string, stats: FileStats): ProcessReads {
-  const reads = new ProcessReads(folder);
-  const times = { startMs: Date.now(), endMs: Date.now() };
-  const none = { isImport: false, writes: [], modules: [], wroteNothing: false };
-  reads.add({ ...none, reads: [{ path, stats }], times }, served, false);
+/** The record of a read, as Python writes it. */
+function readRecord(path: string, ofFile = path, changedNs?: bigint): string {
+  const { size, mtimeNs, ino, ctimeNs, dev } = statSync(ofFile, { bigint: true });
+  const time = (ns: bigint) => `${ns / 10n ** 9n} ${ns % 10n ** 9n}`;
+  return `R ${size} ${time(mtimeNs)} ${ino} ${time(changedNs ?? ctimeNs)} ${dev}\0${path}\0\0`;
+}
+
+function after(text: string, { isRecorded = false, module = "" } = {}): KeptReads {
+  const reads = new KeptReads(folder);
+  const records = { text, env: {}, startMs: Date.now() + 1 };
+  const files = { isImport: false, records, modules: [[module] as const], wroteNothing: false };
+  reads.addFiles(files, served, isRecorded);
   return reads;
 }
 
 it("names a file that has changed, disappeared or appeared since it was read", () => {
   const path = join(folder, "data");
-  const missing = afterReading(path, { size: -1, mtimeMs: 0, ino: 0, ctimeMs: 0, dev: 0 });
+  const missing = after(`N\0${path}\0\0`);
   expect(missing.reuseBlocker()).toBeUndefined();
   writeFileSync(path, "1");
   expect(missing.reuseBlocker()).toBe(`${path} has changed`);
-  const reads = afterReading(path, statSync(path));
+  const reads = after(readRecord(path));
   expect(reads.reuseBlocker()).toBeUndefined();
   writeFileSync(path, "22");
   expect(reads.reuseBlocker()).toBe(`${path} has changed`);
@@ -42,14 +48,40 @@ it("names a file that has changed, disappeared or appeared since it was read", (
   expect(reads.reuseBlocker()).toBe(`${path} has changed`);
 });
 
-it("does not trust a recent timestamp in whole seconds", () => {
-  const stats = { ...statSync(folder), ctimeMs: Math.floor(Date.now() / 1000) * 1000 };
-  expect(afterReading(join(folder, "recent"), stats).reuseBlocker()).toMatch(/may have changed$/);
+it("names a listed folder or a pattern that has gained a file", () => {
+  const raw = mkdtempSync(join(folder, "raw-"));
+  const both = [after(`Q\0${raw}\0\0`), after(`P\0${raw}/*.csv\0\0`)];
+  const blockers = () => both.map((reads) => reads.reuseBlocker());
+  expect(blockers()).toEqual([undefined, undefined]);
+  writeFileSync(join(raw, "a.txt"), "");
+  expect(blockers()).toEqual([`${raw} has changed`, undefined]);
+  writeFileSync(join(raw, "a.csv"), "");
+  expect(blockers()).toEqual([`${raw} has changed`, `${raw}/*.csv has changed`]);
 });
 
-it("ignores the map's own archive", () => {
-  const reads = afterReading(join(folder, "archive/deleted.zip"), statSync(folder));
+it("does not trust a recent timestamp in whole seconds", () => {
+  const path = join(folder, "recent");
+  const changedNs = BigInt(Math.floor(Date.now() / 1000)) * 10n ** 9n;
+  expect(after(readRecord(path, folder, changedNs)).reuseBlocker()).toBe(
+    `${path} may have changed`,
+  );
+});
+
+it("ignores the map's own archive, and the modules that each map loads again", () => {
+  const module = join(folder, "fit.py");
+  const text = readRecord(join(folder, "archive/deleted.zip"), folder) + readRecord(module, folder);
+  const reads = after(text, { module });
   expect([reads.reuseBlocker(), reads.takeUnrecorded()]).toEqual([undefined, []]);
+});
+
+it("hands over once what it has used in maps without a run folder", () => {
+  const path = join(folder, "marker");
+  const reads = after(`N\0${path}\0\0`);
+  expect([reads.takeUnrecorded(), reads.takeUnrecorded()]).toEqual([
+    [["path", path, "absent"]],
+    [],
+  ]);
+  expect(after(`N\0${path}\0\0`, { isRecorded: true }).takeUnrecorded()).toEqual([]);
 });
 
 it("recognizes the devices of GPUs among a process's open files", () => {
