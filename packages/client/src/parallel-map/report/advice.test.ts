@@ -2,11 +2,11 @@
 
 import { join } from "node:path";
 import { CommandTimeoutError } from "@acme/calls";
-import { updateText } from "@acme/runs";
 import { commandText } from "@acme/runtime";
 import { decodeError, encodeError } from "@acme/serialize";
 import { expect, test } from "vitest";
 import { python } from "../../python/python-function.js";
+import { doubtAdvice, spellChoices } from "../rerun/refusal.js";
 import {
   adaptErrorToFrontend,
   debugHint,
@@ -26,7 +26,6 @@ test("advice for the command line uses commands and flags", () => {
   expect(goOn(process.cwd())).toBe("resume .");
   expect(goOn("/data/of all")).toBe("resume '/data/of all'");
   expect(resumeHint("/data/out", "shell", "fit")).toMatch(/ resume \/data\/out --name fit$/);
-  expect(updateText("shell", true)).toMatch(/--accept-new-code .* --output-dir /);
   expect(storedFunctionText(f, "shell")).toContain("--function FILE#f --accept-new-code");
 });
 
@@ -34,10 +33,33 @@ test("advice for programs uses JavaScript syntax", () => {
   expect(resumeHint("/data/out", "program")).toContain('ParallelMap.resume("/data/out")');
   const named = 'ParallelMap.resume("/data/out", { name: "fit" })';
   expect(resumeHint("/data/out", undefined, "fit")).toContain(named);
-  expect(updateText(undefined, true)).toContain("`resume: { acceptNewCode: true }`");
   const change = "ParallelMap.resume(folder, { fn, resume: { acceptNewCode: true } })";
   expect(storedFunctionText(f)).toContain(change);
   expect(storedFunctionText(python("m:f"), "shell")).toContain("--function FILE#f");
+});
+
+test.each([
+  ["shell", "--update", "--accept-new-code", "--output-dir"],
+  ["python", "update=True", "accept_new_code=True", "output_dir"],
+  [undefined, "`resume: { update: true }`", "`resume: { acceptNewCode: true }`", "outputDir"],
+] as const)("the ways on after a change, for %s", (advice, update, acceptNewCode, outputDir) => {
+  expect(spellChoices({ options: { advice } })).toMatchObject({ update, acceptNewCode, outputDir });
+});
+
+test.each([
+  ["shell", "--redo doubtful", "--accept-changes"],
+  ["python", 'redo="doubtful"', "accept_changes=True"],
+  [undefined, '`resume: { redo: "doubtful" }`', "`resume: { acceptChanges: true }`"],
+] as const)("the ways on after a doubt, for %s", (advice, redo, accept) => {
+  expect(doubtAdvice({ options: { advice } }, [])).toBe(
+    `Give ${redo} to compute them again, or ${accept} to keep them.`,
+  );
+});
+
+test("a doubt about unobserved calls says why, and how to avoid the next", () => {
+  expect(doubtAdvice({ options: { advice: "shell" } }, ["fit is written in Go"])).toContain(
+    "(fit is written in Go): with their inputs in --needs and their outputs in --makes,",
+  );
 });
 
 test("a worker's error names flags on the command line, and keeps the user's text", () => {

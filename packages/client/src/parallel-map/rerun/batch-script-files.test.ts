@@ -44,15 +44,6 @@ it.each([
   expect(all.map((path) => relative(folder, path))).toEqual(expected);
 });
 
-it("reports a glob with the index as not watched", () => {
-  const folder = temporaryFolder();
-  const path = join(folder, "job.sh");
-  writeFileSync(path, "#!/bin/bash\nfit data/sub-$SLURM_ARRAY_TASK_ID/*.nii\n");
-  expect(readBatchScript({ path, folder }, {}).files.unresolved).toEqual([
-    "data/sub-{index}/*.nii",
-  ]);
-});
-
 /** Returns the files that only the search of all words finds. */
 function mentionedBy(body: string, helpers: Record<string, string> = {}): string[] | undefined {
   const folder = temporaryFolder();

@@ -14,17 +14,16 @@ function filesOf([program = "", ...args]: string[], files: Record<string, string
     mkdirSync(dirname(join(cwd, name)), { recursive: true });
     writeFileSync(join(cwd, name), text);
   }
-  const { scripts, sourced, data } = commandCodeFiles(command(program, args, { cwd, log }));
+  const { scripts, data } = commandCodeFiles(command(program, args, { cwd, log }));
   const shown = (paths: readonly string[]) => paths.map((path) => relative(cwd, path)).sort();
-  const direct = shown(scripts.filter((path) => !sourced.includes(path)));
-  return { direct, sourced: shown(sourced), data: shown(data) };
+  return { scripts: shown(scripts), data: shown(data) };
 }
 
 const empty = (names: string) => Object.fromEntries(names.split(" ").map((name) => [name, ""]));
 
 test("finds the files that a command's fixed arguments name, but not its outputs", () => {
   const files = empty("fit.R fit.sh a.yaml out.txt sort");
-  const only = (direct: string[], data: string[] = []) => ({ direct, sourced: [], data });
+  const only = (scripts: string[], data: string[] = []) => ({ scripts, data });
   expect(filesOf(["Rscript", "fit.R", "--config=a.yaml", "{0}"], files)).toEqual(
     only(["fit.R"], ["a.yaml"]),
   );
@@ -42,8 +41,8 @@ test("finds the functions that MATLAB resolves by name", () => {
     ...empty("unused.m +pkg/other.m lib/a/other.m elsewhere/helper.m"),
   };
   const called = Object.keys(files).slice(0, -4).sort();
-  expect(filesOf(["matlab", "-batch", "score({0})"], files).sourced).toEqual(called);
-  expect(filesOf(["octave", "--eval", "named", "{0}"], files).sourced).toEqual(["named.m"]);
+  expect(filesOf(["matlab", "-batch", "score({0})"], files).scripts).toEqual(called);
+  expect(filesOf(["octave", "--eval", "named", "{0}"], files).scripts).toEqual(["named.m"]);
 });
 
 test("the modules that a Python script imports count as its code", () => {
@@ -57,10 +56,10 @@ test("the modules that a Python script imports count as its code", () => {
   };
   const lab = ["lab/__init__.py", "lab/base.py", "lab/deep/kernel.py", "lab/filters.py"];
   const all = [...lab, "src/helper.py", "src/late.py", "src/study.py"];
-  expect(filesOf(["python3", "src/study.py"], files)).toMatchObject({ direct: all, sourced: [] });
-  expect(filesOf(["python3", "-m", "lab.filters"], files).direct).toEqual(lab);
-  expect(filesOf(["sh", "run.sh"], { ...files, "run.sh": "python3 src/study.py" }).sourced).toEqual(
-    all,
+  expect(filesOf(["python3", "src/study.py"], files).scripts).toEqual(all);
+  expect(filesOf(["python3", "-m", "lab.filters"], files).scripts).toEqual(lab);
+  expect(filesOf(["sh", "run.sh"], { ...files, "run.sh": "python3 src/study.py" }).scripts).toEqual(
+    [...all, "run.sh"].sort(),
   );
 });
 
@@ -119,8 +118,7 @@ test.each([
 ])("%s leads to the scripts that it names", (main, text, followed, others) => {
   const files = { ...empty(`${followed} ${others}`), [main]: text };
   expect(filesOf([`./${main}`], files)).toEqual({
-    direct: [main],
-    sourced: followed.split(" "),
+    scripts: [main, ...followed.split(" ")].sort(),
     data: [],
   });
 });
@@ -131,12 +129,10 @@ test("follows scripts through other languages and cycles, up to a limit", () => 
     "a.R": 'source("b.R")',
     "b.R": 'source("a.R"); system("./run")',
   };
-  expect(filesOf(["./run"], files).sourced).toEqual(["a.R", "b.R"]);
+  expect(filesOf(["./run"], files).scripts).toEqual(["a.R", "b.R", "run"]);
   const { followedFiles } = scriptLimits;
   const chain = Array.from({ length: followedFiles + 5 }, (_, i) => [`${i}.sh`, `. ./${i + 1}.sh`]);
-  expect(filesOf(["sh", "0.sh"], Object.fromEntries(chain)).sourced).toHaveLength(
-    followedFiles - 1,
-  );
+  expect(filesOf(["sh", "0.sh"], Object.fromEntries(chain)).scripts).toHaveLength(followedFiles);
 });
 
 test("calls do not wait for a script that the program writes", () => {

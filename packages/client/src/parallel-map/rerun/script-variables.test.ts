@@ -1,45 +1,24 @@
-// Which variables count for a batch script, and what a repeat with other values does.
+// Which variables and shell functions count for a script.
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are lines for the shell.
-import { isDeepStrictEqual } from "node:util";
 import { afterEach, expect, it, vi } from "vitest";
-import {
-  type EarlierSubmission,
-  identityVariables,
-  type ScriptVariables,
-  scriptVariables,
-  variableNotes,
-} from "./script-variables.js";
+import { scriptVariables } from "./script-variables.js";
 
 afterEach(() => void vi.unstubAllEnvs());
 
-/** Returns a function that submits the script with a value of X. A refused submission is not stored. */
-function run(body: string, helper = "", first?: ScriptVariables) {
+function namesFor(body: string, helper = "", ownNames: string[] = []): string[] {
   const scripts = [
     { path: "/job.sh", text: `${body}\n`, isShell: true },
     { path: "/helper", text: helper, isShell: helper.startsWith("X=") },
   ];
-  let stored = first;
-  return (value: string | undefined, choice?: EarlierSubmission["choice"]) => {
+  return scriptVariables(scripts, ownNames);
+}
+
+/** Whether X counts while it is exported, empty, and not set. */
+const countsX = (body: string, helper = "") =>
+  ["1", "", undefined].map((value) => {
     vi.stubEnv("X", value);
-    const now = scriptVariables(scripts, {}, stored && { script: stored, choice });
-    const isSame = !stored || isDeepStrictEqual(identityVariables(now), identityVariables(stored));
-    const [note] = variableNotes(now, stored);
-    if (isSame || choice) stored = now;
-    return isSame ? (note ?? "same") : "outdated";
-  };
-}
-
-function repeat(body: string, helper: string, [before, after]: (string | undefined)[]) {
-  const submit = run(body, helper);
-  submit(before);
-  return submit(after);
-}
-
-const changes = [
-  ["1", "2"],
-  ["1", undefined],
-  [undefined, "1"],
-];
+    return namesFor(body, helper).includes("X");
+  });
 
 it.each([
   ["fit $X"],
@@ -66,8 +45,8 @@ it.each([
   ["./helper", "process.env.X; a.constructor"],
   ["./helper\nX=1", 'os.environ.get("X")'],
   ["fit $X; ./helper", "X=1\n"],
-])("is outdated by any change of X in %j %j", (body, helper = "") => {
-  expect(changes.map((values) => repeat(body, helper, values))).toEqual(Array(3).fill("outdated"));
+])("depends on X, set or not, in %j %j", (body, helper = "") => {
+  expect(countsX(body, helper)).toEqual([true, true, true]);
 });
 
 it.each([
@@ -77,30 +56,33 @@ it.each([
   ["export X=1\n./helper", "process.env.X"],
   ["./helper", "X=1\nfit $X"],
 ])("does not depend on X in %j %j", (body, helper = "") => {
-  expect(changes.map((values) => repeat(body, helper, values))).toEqual(Array(3).fill("same"));
+  expect(countsX(body, helper)).toEqual([false, false, false]);
 });
 
 it("ignores the variables of the login session and those of --export", () => {
   const names = "SSH_TTY TMUX STY WINDOWID KRB5CCNAME PS1 LOADEDMODULES _LMFILES_ npm_command RATE";
   for (const name of `${names} LINES COLUMNS`.split(" ")) vi.stubEnv(name, "1");
   const text = `echo ${names} LINES; cut -f $COLUMNS $TMUX`;
-  const { inherited } = scriptVariables([{ path: "/job.sh", text, isShell: true }], { RATE: "2" });
-  expect(inherited).toEqual({ COLUMNS: expect.stringMatching(/^[\da-f]{16}$/) });
+  expect(namesFor(text, "", ["RATE"])).toEqual(["COLUMNS"]);
 });
 
-it("warns about a word that has become a variable, until the user decides", () => {
-  const warning = expect.stringMatching(/^WARNING: the script mentions X,/);
-  for (const choice of ["update", "accept"] as const) {
-    const submit = run("printenv X");
-    expect([submit(undefined), submit("1"), submit("1")]).toEqual(["same", warning, warning]);
-    expect([submit("2"), submit(undefined)]).toEqual(["outdated", "outdated"]);
-    expect(submit("1", choice)).toBe(choice === "update" ? "outdated" : "same");
-    expect([submit("1"), submit("2"), submit(undefined)]).toEqual(["same", "outdated", "outdated"]);
-  }
+it("takes a mere word for a variable only while it is exported", () => {
+  expect(countsX("printenv X")).toEqual([true, true, false]);
 });
 
-it("records a variable that an earlier release missed, without outdating its results", () => {
-  const submit = run("fit $((X))", "", { inherited: {} });
-  expect(submit("1", "update")).toContain("did not record X");
-  expect([submit("1"), submit("2"), submit(undefined)]).toEqual(["same", "outdated", "outdated"]);
+it.each(["ENV", "LANG", "HOST"])("counts %s only if the script visibly reads it", (name) => {
+  vi.stubEnv(name, "1");
+  expect([namesFor(`echo ${name}`), namesFor(`fit $${name}`)]).toEqual([[], [name]]);
+});
+
+it("counts the exported functions that a script names, and all that their bodies name", () => {
+  vi.stubEnv("BASH_FUNC_fit%%", "() { clean-up $RATE; }");
+  vi.stubEnv("BASH_FUNC_clean-up()", "() { fit; }");
+  vi.stubEnv("BASH_FUNC_unused%%", "() { echo $SEED; }");
+  vi.stubEnv("BASH_FUNC_module%%", "() { eval $LOADER; }");
+  expect(namesFor("module load R; fit")).toEqual([
+    "BASH_FUNC_clean-up()",
+    "BASH_FUNC_fit%%",
+    "RATE",
+  ]);
 });

@@ -2,15 +2,17 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { inflateRawSync } from "node:zlib";
-import { codePath, readResults, verify, writeFrames } from "@acme/runs";
+import { readResults, verify } from "@acme/runs";
 import { codeHash, mapTexts, packFunction } from "@acme/serialize";
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { command } from "../../command/command.js";
+import { endAsEarlierRun } from "../fixtures/earlier-run.js";
 import { runH5py } from "../fixtures/h5py.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { restoreRun } from "../rerun/restore-run.js";
+import { serializeCode } from "../rerun/stored-code.js";
 import { describeRun } from "../status/describe-run.js";
 import { RunSession } from "./run-session.js";
 
@@ -99,24 +101,54 @@ result = [shown(f["result_0"]), [f[f"comp_{i}/result_1"].asstr()[()] for i in ra
   ]);
 });
 
+test("an update of an earlier version's run computes only the call that had failed", async () => {
+  const { fn, inputs, options } = await restoreRun(folder, { name: "score" });
+  const runFile = () => JSON.parse(readFileSync(join(folder, ".acme/run.json"), "utf8"));
+  expect(runFile().schema).toBe(1);
+  for (const _ of ["first", "again"]) {
+    const resume = { update: true };
+    const files = await RunSession.open({ fn, inputs, options: { ...options, resume } });
+    expect([...files.done.keys()]).toEqual([0, 1, 3]);
+    await files.accept();
+    await files.close("cancelled", 4);
+    expect(runFile()).toMatchObject({ schema: 5, earlierUntil: 0 });
+  }
+});
+
 test("resumes a command that was packed as a function of another installation", async () => {
-  const outputDir = temporaryFolder();
   const echo = () => command("echo", ["{0}"]);
   const inputs = zipInputs(echo(), [["a", "b"]]);
-  const first = await RunSession.open({ fn: echo(), inputs, options: { outputDir } });
-  first.recordResult(0, await storeResult(first.job, 0, "a"));
-  await first.close("cancelled", 2);
   const gone = (text: string) => text.replace(/^file:.*/, "file:///gone/part-1.js");
   const frames = mapTexts((await packFunction(echo())).frames, gone);
   const sha256 = codeHash(frames);
-  await writeFrames(codePath(first.paths, sha256), frames);
-  const { place: _, ...run } = JSON.parse(readFileSync(first.paths.run, "utf8"));
   for (const restores of [true, false]) {
-    writeFileSync(first.paths.run, JSON.stringify({ ...run, code: [{ sha256, since: "" }] }));
+    const outputDir = temporaryFolder();
+    const first = await RunSession.open({ fn: echo(), inputs, options: { outputDir } });
+    await endAsEarlierRun(first, "a", { sha256, frames });
     const fn = restores ? (await restoreRun(outputDir, {})).fn : echo();
     const next = await RunSession.open({ fn, inputs, options: { outputDir } });
     expect([next.keptCount, next.origin.codeHash]).toEqual([1, sha256]);
     expect(await (fn as (word: string) => unknown)("b")).toBe("b");
     await next.close("cancelled", 2);
   }
+});
+
+test("a variable that an earlier release did not record counts from when this one first sees it", async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const fn = command("sh", ["-c", "echo $RATE {0}"]);
+  const outputDir = temporaryFolder();
+  const open = (rate: string | undefined) => {
+    vi.stubEnv("RATE", rate);
+    return RunSession.open({ fn, inputs: zipInputs(fn, [["a"]]), options: { outputDir } });
+  };
+  const { hash: sha256, frames } = await serializeCode(fn);
+  await endAsEarlierRun(await open("0"), "a", { sha256, frames });
+  for (const _ of ["first", "again"]) {
+    const next = await open("1");
+    expect(next.keptCount).toBe(1);
+    await next.accept();
+    await next.close("done", 1);
+  }
+  await expect(open("2")).rejects.toThrow("the variable RATE changed");
+  await expect(open(undefined)).rejects.toThrow("the variable RATE is no longer set");
 });

@@ -201,10 +201,13 @@ test("logs are joined by call, and tidying keeps those of the results that count
   expect(await logs()).toEqual(["ab\n", "new\n", ""]);
 });
 
-test("a packed run has a schema of its own, and cannot be mixed with files or links", async () => {
+test("a packed run has the current schema, and cannot be mixed with files or links", async () => {
   const { folder } = await runHere([1], packed);
-  expect((await findRun(folder, {})).run.schema).toBe(4);
-  expect((await findRun((await runHere([1])).folder, {})).run.schema).toBe(3);
+  expect((await findRun(folder, {})).run).toMatchObject({ schema: 5, output: "packed" });
+  expect((await findRun((await runHere([1])).folder, {})).run).toMatchObject({
+    schema: 5,
+    output: "files",
+  });
   await expect(runHere([1], { outputDir: folder })).rejects.toThrow('begun with output: "packed"');
   await expect(runHere([1], { ...packed, container: "linked" })).rejects.toThrow("leave one out");
 });

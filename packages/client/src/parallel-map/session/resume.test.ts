@@ -10,6 +10,7 @@ import {
 import { join } from "node:path";
 import { runPaths } from "@acme/runs";
 import { expect, test } from "vitest";
+import { endAsEarlierRun } from "../fixtures/earlier-run.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
@@ -183,14 +184,14 @@ test("a run with the former code hash resumes, and records the current hash", as
   const outputDir = temporaryFolder();
   const usesModules = (x: number) => zipInputs.length + x;
   const first = await begin(outputDir, usesModules);
-  await first.compute(0);
-  await first.end();
-  const path = join(outputDir, ".acme/run.json");
-  const run = () => JSON.parse(readFileSync(path, "utf8"));
-  const { hash, formerHash } = await serializeCode(usesModules);
+  const run = () => JSON.parse(readFileSync(first.files.paths.run, "utf8"));
+  const { hash, formerHash = hash, frames } = await serializeCode(usesModules);
   expect(formerHash).not.toBe(hash);
-  writeFileSync(path, JSON.stringify({ ...run(), code: [{ sha256: formerHash, since: "" }] }));
-  await (await begin(outputDir, usesModules)).end();
+  await endAsEarlierRun(first.files, 2, { sha256: formerHash, frames });
+  const second = await begin(outputDir, usesModules);
+  expect(missing(second.files)).toEqual([1, 2, 3, 4]);
+  expect(second.files.done.get(0)?.codeHash).toBe(formerHash);
+  await second.end();
   expect(run().code).toMatchObject([{ sha256: formerHash, stored: hash }]);
 });
 
