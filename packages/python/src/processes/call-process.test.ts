@@ -56,6 +56,8 @@ function start(context: TestContext, hasLibrary = false): void {
     ...process.env,
     ...{ A: "1", B: "2", C: "3" },
     PYTHONPATH: join(home, "site-packages"),
+    // A new `__pycache__` in `site-packages` looks like an installation, which ends a process's reuse.
+    PYTHONDONTWRITEBYTECODE: "1",
     ACME_FILE_RECORDS: records,
   };
   python = new CallProcess({ executable: pythonIn(context, home, home), cwd: home, env, records });
