@@ -112,7 +112,7 @@ itInSoak(
   },
 );
 
-test("does not refuse a repeat for written files, folders or vanished files", async () => {
+test("a repeat passes over logs and output folders, and stops for lost inputs and outputs", async () => {
   const files = { ...data, "log.txt": "", "a.dat.out": "", "figures/x": "" };
   const project = new Project({ ...files, "fit.sh": "echo $1 | tee -a $2 > $3" });
   const words = [
@@ -125,14 +125,18 @@ test("does not refuse a repeat for written files, folders or vanished files", as
     "out",
   ];
   await project.succeeds(...words);
-  project.write({
-    "log.txt": "emptied",
-    "a.dat.out": "edited",
-    "b.dat.out": "too",
-    "figures/y": "",
-  });
+  project.write({ "log.txt": "emptied", "figures/y": "" });
+  expect(await project.succeeds(...words)).toContain("all 2 results");
+  project.write({ "a.dat.out": "edited" });
   rmSync(project.path("b.dat"));
-  expect(await project.succeeds(...words)).toMatch(/deleted since .*: b\.dat\n.*all 2 results/);
+  expect(await project.plan(...words)).toMatchObject({
+    outdated: [{ reason: "b.dat was deleted", calls: [1] }],
+    doubtful: [{ reason: "a.dat.out was overwritten", calls: [0] }],
+  });
+  await project.fails(...words);
+  await project.succeeds(...words, "--accept-changes");
+  expect(await project.succeeds(...words)).toContain("all 2 results");
+  expect(readFileSync(project.path("out/provenance.json"), "utf8")).toContain("b.dat was deleted");
 });
 
 itInSoak("a large file is compared by its content, on a worker", async () => {
@@ -168,7 +172,7 @@ test("checks --needs before any call starts, and --makes after each call", async
   project.write({ "data/a/2": "more" });
   rmSync(project.path("b.sum"));
   expect(await project.fails(...words)).toContain(
-    "data/a changed: call 0; b.s* is missing: call 1",
+    "data/a/2 is new: call 0; b.sum is missing: call 1",
   );
   await project.succeeds("resume", "out", "--update");
   expect(project.takeCalls()).toEqual(["a", "b"]);
@@ -243,23 +247,19 @@ test("an edited shared file outdates all calls, even beside 200,000 other string
   );
 });
 
-itInSoak(
-  "a refused update changes nothing, and warnings stay with the run until they no longer hold",
-  async () => {
-    const project = new Project({ "a/x": "1", "a/notes.txt": "", "fit.sh": "cat $1/x" });
-    await project.succeeds(...mapOf("a"));
-    project.write({ "a/x": "2" });
-    await project.fails(...mapOf("a", "--update", "--mem-per-call", "900TB"));
-    expect(await describeRun(project.path("out"))).toMatchObject({ done: 1, warnings: [] });
-    expect(await project.succeeds("resume", "out")).toContain("a/x changed: call 0");
-    expect(await project.succeeds("results", "out")).toMatch(/warning: .*a\/x changed: call 0/);
-    await project.succeeds("resume", "out", "--update", "--ignore", "*.txt");
-    project.write({ "a/notes.txt": "read it" });
-    expect(await project.plan("resume", "out")).toMatchObject({ kept: 1, warnings: [] });
-    expect(await describeRun(project.path("out"))).toMatchObject({ warnings: [] });
-    expect(await resultsOf(project)).toEqual([2]);
-  },
-);
+itInSoak("a refused update changes nothing, and an ignored file does not count", async () => {
+  const project = new Project({ "a/x": "1", "a/notes.txt": "", "fit.sh": "cat $1/x" });
+  await project.succeeds(...mapOf("a"));
+  project.write({ "a/x": "2" });
+  await project.fails(...mapOf("a", "--update", "--mem-per-call", "900TB"));
+  expect(await describeRun(project.path("out"))).toMatchObject({ done: 1, warnings: [] });
+  expect(await project.fails("resume", "out")).toContain("a/x changed: call 0");
+  await project.succeeds("resume", "out", "--update", "--ignore", "*.txt");
+  project.write({ "a/notes.txt": "read it" });
+  expect(await project.plan("resume", "out")).toMatchObject({ kept: 1, warnings: [] });
+  expect(await describeRun(project.path("out"))).toMatchObject({ warnings: [] });
+  expect(await resultsOf(project)).toEqual([2]);
+});
 
 test("a folder among a command's fixed arguments is an input, unless the calls fill it", async () => {
   const prepare = 'echo $3 >> "$CALLS"; cat $1/sub-$3/scan.txt | tee $2/$3.txt';
@@ -292,7 +292,7 @@ itInSoak("the warning about a killed call gives its position after an update", a
   );
 });
 
-test("a plan reports that it has found no code to watch", async () => {
+test("a plan reports that observation is turned off", async () => {
   const plan = await new Project().plan(
     "map",
     "--no-observe",
@@ -304,7 +304,7 @@ test("a plan reports that it has found no code to watch", async () => {
     "out",
   );
   expect(plan.watched).toEqual(["arguments", "the command line"]);
-  expect(plan.notWatched[0]).toContain("no script or program file was found");
+  expect(plan.notWatched[0]).toContain("observation is turned off");
 });
 
 test("a needed file that changes during a detached run is reported by results and --then", async () => {

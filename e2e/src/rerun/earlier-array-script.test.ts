@@ -32,9 +32,7 @@ function unpacked() {
 
 it("keeps the results, and from then on notices a variable that the release missed", async () => {
   const { submit } = unpacked();
-  const output = await submit({});
-  expect(output).toContain("indices 1-2 of job.sh have succeeded before");
-  expect(output).toMatch(/^acme: nothing was submitted: .*did not record OFFSET.*$/);
+  expect(await submit({})).toContain("indices 1-2 of job.sh have succeeded before");
   expect(await submit({ OFFSET: "20" })).toContain("are outdated: the variable OFFSET changed");
 });
 

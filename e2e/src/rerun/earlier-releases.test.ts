@@ -50,7 +50,7 @@ test.each(isSoak ? Object.keys(recorded) : foldersInCi)("opens and updates %s", 
 
   await project.succeeds("resume", "out");
   expect(project.takeCalls()).toEqual(isWhole ? [] : ["c.dat"]);
-  expect(JSON.parse(description()).schema).toBe(3);
+  expect(JSON.parse(description()).schema).toBe(5);
   project.write({ "b.dat": "5" });
   await project.succeeds("resume", "out", "--update");
   expect([project.takeCalls(), await valuesIn(out)]).toEqual([["b.dat"], [10, 50, 30]]);

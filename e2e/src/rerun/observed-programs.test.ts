@@ -11,7 +11,7 @@ const modes = [
   ["not observed", ["--no-observe"]],
 ] as const;
 
-test("a corrected file that only a list names causes a warning, and an update reruns its call", async () => {
+test("a corrected file that only a list names stops a repeat, and an update reruns its call", async () => {
   const project = new Project({
     "job.sh": `${header("1-3")}${counted}f=$(sed -n "\${SLURM_ARRAY_TASK_ID}p" list)\nsort $f > $f.out\n`,
     list: "a.dat\nb.dat\nc.dat\n",
@@ -20,9 +20,7 @@ test("a corrected file that only a list names causes a warning, and an update re
   expect(await project.succeeds("sbatch", "job.sh")).not.toContain("WARNING");
   expect(project.takeCalls()).toEqual(["1", "2", "3"]);
   project.write({ "b.dat": "20\n" });
-  expect(await project.succeeds("sbatch", "job.sh")).toMatch(
-    /WARNING.*b\.dat changed: index 2\).*\n.*have results, but they may be outdated/,
-  );
+  expect(await project.fails("sbatch", "job.sh")).toContain("index 2 are outdated: b.dat changed");
   expect(project.takeCalls()).toEqual([]);
   await project.succeeds("sbatch", "--update", "job.sh");
   expect(project.takeCalls()).toEqual(["2"]);
@@ -31,15 +29,17 @@ test("a corrected file that only a list names causes a warning, and an update re
   expect(project.takeCalls()).toEqual([]);
 });
 
-itInSoak("a call that skips its existing output stays outdated until it writes it", async () => {
+itInSoak("a call that skips its existing output fails until that is deleted", async () => {
   const project = new Project({
     "job.sh": `${header("1-2")}f=$(sed -n "\${SLURM_ARRAY_TASK_ID}p" list)\n[ -e $f.out ] || sort $f > $f.out\n`,
     ...{ list: "a.dat\nb.dat\n", "a.dat": "1\n", "b.dat": "2\n" },
   });
   await project.succeeds("sbatch", "job.sh");
   project.write({ "b.dat": "20\n" });
-  await project.succeeds("sbatch", "--update", "job.sh");
-  expect(await project.succeeds("sbatch", "job.sh")).toMatch(/WARNING.*b\.dat changed/);
+  await project.fails("sbatch", "--update", "job.sh");
+  expect(await project.fails("sbatch", "--update", "job.sh")).toMatch(
+    /b\.dat\.out.*b\.dat changed/,
+  );
   rmSync(project.path("b.dat.out"));
   await project.succeeds("sbatch", "--update", "job.sh");
   expect(readFileSync(project.path("b.dat.out"), "utf8")).toBe("20\n");
@@ -59,7 +59,7 @@ itInSoak("a corrected file of a glob blocks a repeat, and outdates only its call
   expect(project.takeCalls()).toEqual(["1"]);
 });
 
-itInSoak("a file of a glob that no call has opened is an input of all calls", async () => {
+itInSoak("an empty file is an input of the call that tested it", async () => {
   const project = new Project({
     "job.sh": `${header("0-1")}${counted}files=(in/*)\nf=\${files[$SLURM_ARRAY_TASK_ID]}\n[ ! -s $f ] || cat $f\n`,
     ...{ "in/a": "1", "in/b": "" },
@@ -68,7 +68,7 @@ itInSoak("a file of a glob that no call has opened is an input of all calls", as
   project.takeCalls();
   project.write({ "in/b": "2" });
   await project.succeeds("sbatch", "--update", "job.sh");
-  expect(project.takeCalls()).toEqual(["0", "1"]);
+  expect(project.takeCalls()).toEqual(["1"]);
 });
 
 test.each(firstInCi(1, modes))(
@@ -85,7 +85,7 @@ test.each(firstInCi(1, modes))(
     project.write({ "in/a.dat": "3", "in/b.dat": "4", arrived: "" });
     await first;
     expect(await project.fails("sbatch", ...flags, "--array=0-3", "job.sh")).toContain(
-      "in/a.dat changed",
+      "in/a.dat is new",
     );
   },
 );
@@ -126,7 +126,7 @@ test("the plan reports what was not observed, and why", async () => {
   const map = ["map", "--shell", "-c", "env -i cat {0}.dat", "-i", "1", "-o", "out"];
   await project.succeeds(...map);
   expect((await project.plan(...map)).notWatched).toContain(
-    "files of programs that were not observed (cat was started with another environment)",
+    "not all files of the calls are observed (cat was started with another environment)",
   );
 });
 

@@ -232,11 +232,11 @@ class Reducer {
     }
   }
 
-  /** The folders whose existence follows from what the call has used below them. */
+  /** The folders whose existence follows from what the call has read or written below them. */
   #holdingFolders(): Set<string> {
     const folders = new Set(this.#listed.keys());
-    for (const [path, { read }] of this.#uses.byPath) {
-      if (read !== undefined && !folders.has(dirname(path)))
+    for (const [path, { read, written }] of this.#uses.byPath) {
+      if ((read ?? written) !== undefined && !folders.has(dirname(path)))
         for (const one of ancestorsOf(path)) folders.add(one);
     }
     return folders;

@@ -135,7 +135,7 @@ export class UserFiles {
 
   /** Whether a path would count as a folder, too. Tools test for `~/.cache` before they create it. */
   hasFolder(path: string): boolean {
-    const folder = `${path}/`;
+    const folder = join(path, "/");
     const holds = (one: string) => one.startsWith(folder);
     if (this.#projectPrefixes.some(holds) || this.#systemFolders.some(holds)) return false;
     return !known.cacheFolder.test(`/${basename(path)}/`) && !known.packageFolder.test(folder);

@@ -42,6 +42,8 @@ export interface Difference {
 export interface Recorder {
   readonly revision: number;
   readonly id?: number | undefined;
+  /** Whether its call declares a file as input, so that no other call may replace it. */
+  needs?(path: string): boolean;
 }
 
 /** Returns how an entry differs from today's state, or undefined if it does not. */
@@ -53,13 +55,14 @@ export function difference(
   if (isNamesDependency(entry)) return namesDifference(entry, surroundings);
   if (entry[0] === "contents") return contentsDifference(entry, surroundings);
   const now = isValueDependency(entry)
-    ? changedValue(entry, surroundings)
+    ? changedValue(entry, recorder, surroundings)
     : changedFile(entry, recorder, surroundings);
   return now && { before: entry, now, added: [], removed: [] };
 }
 
 function changedValue(
   [kind, name, before]: ValueDependency,
+  recorder: Recorder,
   { today, outputs }: Surroundings,
 ): ValueDependency | undefined {
   const now = today.value(kind, name) ?? before;
@@ -69,7 +72,10 @@ function changedValue(
   if (left === undefined) return [kind, name, now];
   // Another call may have written the path since. Only its disappearance is somebody else's doing.
   const isLost = kind === "path" && now === "absent" && left.stamp && !isAbsent(left.stamp);
-  return isLost && !outputs.isShared(name) ? [kind, name, now] : undefined;
+  // A folder that the run made says something only to the call whose outputs it held.
+  const isTelling =
+    before !== "folder" || outputs.makersOf(name).some(({ id }) => id === recorder.id);
+  return isLost && isTelling && !outputs.isShared(name) ? [kind, name, now] : undefined;
 }
 
 function changedFile(
@@ -93,7 +99,8 @@ function changedFile(
   if (!isSameFile(path, left.stamp, surroundings)) return [kind, path, now];
   // The run has left it so. That is a change only if one other call has replaced it in a later revision.
   const { id, revision } = left.last;
-  const isReplaced = revision > recorder.revision && id !== recorder.id && id !== wholeRun;
+  const isLater = revision > recorder.revision || recorder.needs?.(path) === true;
+  const isReplaced = isLater && id !== recorder.id && id !== wholeRun;
   return isReplaced && !isShared ? [kind, path, now] : undefined;
 }
 

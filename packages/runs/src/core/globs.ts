@@ -15,7 +15,7 @@ function toRegExp(segment: string): RegExp {
     return `[${members.replace(/^!/, "^")}]`;
   });
   try {
-    return new RegExp(`^${source}/?$`, "s");
+    return new RegExp(`^${source}(?<!/)/?$`, "su");
   } catch {
     // A range such as `[z-a]` matches nothing.
     return /(?!)/;

@@ -295,7 +295,12 @@ class Planner {
     for (const id of this.#pending) {
       const attempts = evidence.observations.attempts.get(id) ?? [];
       const lastRevision = Math.max(...attempts.map(({ revision }) => revision));
-      const paths = attempts.flatMap((one) => (one.revision === lastRevision ? one.stale : []));
+      const last = attempts.filter(({ revision }) => revision === lastRevision);
+      // Other code may no longer use the output.
+      const isSameCode = evidence.codeAt(lastRevision) === this.#desired.code.version;
+      if (last.some(({ hasSucceeded }) => hasSucceeded) || (!isSameCode && accepts === "nothing"))
+        continue;
+      const paths = last.flatMap((one) => one.stale);
       for (const output of new Set(paths.flatMap((one) => stale.get(one) ?? []))) {
         const { path, maker, findings } = output;
         if (accepts === "nothing") this.#stuck.add(output);

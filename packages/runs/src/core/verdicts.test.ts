@@ -287,6 +287,6 @@ describe("a call's own earlier output", () => {
     run.run(() => ({ used: run.seen("path model") }), asked);
     expect(verdictOf(run)).toBe("current");
     run.edit("atlas=3");
-    expect(verdictOf(run)).toBe("outdated: atlas changed; stuck on model: atlas changed");
+    expect(verdictOf(run)).toBe("outdated: atlas changed");
   });
 });

@@ -196,13 +196,16 @@ export class Verdicts {
       attempts.some(({ gaps }) => gaps.length > 0) ||
       (isEarlier ? !this.#evidence.wasObserved(subject) : !!this.#recordOf(revision)?.gap);
     let reads: ReadonlySet<string> | undefined;
+    const groups = this.#map.groupsOf(id);
+    const needs = (path: string) =>
+      groups.some(({ kind, files }) => kind === "needed" && files.includes(path));
     const inquiry: Inquiry = {
-      recorder: { id, revision },
+      recorder: { id, revision, needs },
       accepted: this.#accepted.filter(
         (one) => revision <= one.revision && (one.ids?.has(acceptedFor) ?? true),
       ),
       findings: [],
-      groups: this.#map.groupsOf(id),
+      groups,
       isFullyObserved: !hasGaps && !isEarlier,
       reads: () => (reads ??= this.#readsOf(attempts)),
       hasOwnVersion: (path) =>
