@@ -1,0 +1,98 @@
+// After any edit of a study, an update gives what a plain loop gives in another folder, or stops and names the
+// edit. The seeded studies are Python functions, JavaScript functions and scripts, made of random features.
+//
+// A call or stop that changes nothing is cautious if the rules demand it, and otherwise needless.
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { firstInCi, isSoak } from "../soak-mode.js";
+import { followStudy, StaleError, type Study, Tally } from "./fixtures/study.js";
+import { type FeatureName, featuresIn, type Language } from "./fixtures/study-features.js";
+import { editsOf, generalEdits } from "./fixtures/study-folder.js";
+import type { Recorder } from "./fixtures/study-recorders.js";
+
+const { ACME_TEST_SEED: seed = 1, ACME_TEST_HISTORIES: numRuns = isSoak ? 8 : 1 } = process.env;
+const stepCount = isSoak ? 8 : 5;
+const languages: Language[] = ["python", "javascript", "shell"];
+
+const editFrom = (names: readonly string[]) =>
+  fc.record({ name: fc.constantFrom(...names), at: fc.nat(999) });
+
+function studiesIn(language: Language): fc.Arbitrary<Study> {
+  const features = fc.shuffledSubarray(featuresIn(language), { minLength: 2, maxLength: 7 });
+  return features.chain((names) => {
+    const edit = fc.oneof(
+      { arbitrary: editFrom(names.flatMap(editsOf)), weight: 6 },
+      { arbitrary: editFrom(generalEdits.harmful), weight: 2 },
+      { arbitrary: editFrom(generalEdits.harmless), weight: 3 },
+    );
+    // Most updates follow one edit. Others follow two, or one that is taken back.
+    const edits = fc.oneof(
+      { arbitrary: fc.tuple(edit), weight: 7 },
+      { arbitrary: fc.tuple(edit, edit), weight: 2 },
+      { arbitrary: fc.tuple(edit, editFrom(["undo"])), weight: 1 },
+    );
+    const step = fc.record({ edits, repeats: fc.boolean() });
+    const steps = fc.array(step, { minLength: stepCount, maxLength: stepCount });
+    return steps.map((drawn) => ({ language, features: names, steps: drawn }));
+  });
+}
+
+test.each(languages)(
+  "an update equals a fresh run, or stops and names the edit: %s",
+  async (language) => {
+    const tally = new Tally();
+    const studies = fc.noBias(studiesIn(language));
+    const property = fc.asyncProperty(studies, (study) => followStudy(study, tally));
+    const how = { seed: Number(seed) * 100 + language.length, numRuns: Number(numRuns) };
+    await fc.assert(property, { ...how, endOnFailure: true });
+    console.log(`${language}: ${tally}`);
+    expect([...tally.needlessStops, ...tally.needlessCalls]).toEqual([]);
+  },
+  3_600_000,
+);
+
+/** For each recorder, a feature that nothing else covers, and the languages in which that is so. */
+const recorders: [Recorder, FeatureName, Language[]][] = [
+  ["path", "marker", ["shell", "python", "javascript"]],
+  ["file", "own", ["javascript", "python", "shell"]],
+  ["code", "program", ["python", "shell"]],
+  ["code", "library", ["python"]],
+  ["updated", "updated", languages],
+  ["output", "readBack", languages],
+  ["declared", "declared", languages],
+  ["listing", "listed", languages],
+  ["glob", "globbed", ["python"]],
+  ["size", "size", ["python", "javascript"]],
+  ["link", "resolved", languages],
+  ["variable", "variable", ["python", "javascript"]],
+  ["module", "plugin", ["python", "javascript"]],
+  ["software", "installed", languages],
+  ["snapshot", "unobserved", languages],
+  ["settings", "variable", ["shell"]],
+];
+
+const cases = recorders.flatMap(([recorder, feature, all]) =>
+  all.slice(0, isSoak ? undefined : 1).map((language) => ({ recorder, feature, language })),
+);
+
+test.each(firstInCi(2, cases))(
+  "without the records of $recorder, a value is stale: $feature in $language",
+  async ({ recorder, feature, language }) => {
+    const step = fc.record({
+      edits: fc.tuple(editFrom(editsOf(feature))),
+      repeats: fc.constant(false),
+    });
+    const studies = fc
+      .array(step, { minLength: 4, maxLength: 4 })
+      .map((steps): Study => ({ language, features: [feature], steps }));
+    const property = fc.asyncProperty(fc.noBias(studies), (study) =>
+      followStudy(study, new Tally(), recorder),
+    );
+    const how = { seed: Number(seed), numRuns: 10, endOnFailure: true };
+    const { errorInstance, counterexample } = await fc.check(property, how);
+    expect(errorInstance).toBeInstanceOf(StaleError);
+    // With all records, the same study must pass.
+    if (isSoak) await followStudy(counterexample?.[0] as Study, new Tally());
+  },
+  3_600_000,
+);
