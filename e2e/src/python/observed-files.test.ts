@@ -32,7 +32,7 @@ function mapIn(project: FunctionProject, inputs: readonly unknown[], interpreter
     async outdated() {
       const { outdated, unfinished, warnings } = await map().plan(options);
       expect({ unfinished, warnings }).toEqual({ unfinished: 0, warnings: [] });
-      const name = (reason: string) => /([^/]*) changed$/.exec(reason)?.[1];
+      const name = (reason: string) => /([^/]*) (?:changed|is new)$/.exec(reason)?.[1];
       return Object.fromEntries(outdated.map(({ reason, calls }) => [name(reason), calls]));
     },
   };

@@ -145,7 +145,7 @@ itInSoak("reports that a list has only grown, unless something else has changed 
     /because list has only grown.*--accept-new-code.*--update/,
   );
   write("unit", "s\n");
-  expect((await submit("--array=3")).stderr).toMatch(/are outdated.*--update.*--accept-new-code/);
+  expect((await submit("--array=3")).stderr).toMatch(/are outdated.*--update.*--accept-changes/);
   write("unit", "m\n");
   env.RATE = "2";
   const { stderr } = await submit("--array=3");

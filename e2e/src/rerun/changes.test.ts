@@ -292,6 +292,23 @@ itInSoak("the warning about a killed call gives its position after an update", a
   );
 });
 
+test("another PYTHONPATH is a doubt only if it leads to other code", async () => {
+  const modules = { "../one/lab.py": "K = 1", "../two/lab.py": "K = 2", "../tools/other.py": "" };
+  const project = new Project({ ...modules, "f.py": "import lab\ndef f(x): return lab.K" });
+  const map = ["map", "f.py#f", "-i", "0,1", "-o", "out", "--update"];
+  const search = (...names: string[]) => {
+    project.variables = { PYTHONPATH: names.map((name) => join(project.root, name)).join(":") };
+  };
+  search("one");
+  await project.succeeds(...map);
+  search("tools", "one", "two");
+  expect(await project.succeeds(...map)).toContain("all 2 results");
+  search("two", "one");
+  expect(await project.fails(...map)).toContain("PYTHONPATH now leads to another lab");
+  await project.succeeds(...map, "--redo", "doubtful");
+  expect(await resultsOf(project, "f")).toEqual([2, 2]);
+});
+
 test("a plan reports that observation is turned off", async () => {
   const plan = await new Project().plan(
     "map",

@@ -98,7 +98,7 @@ test.each(firstInCi(1, modes))(
       "trim.sh": "[ ! -e broken$SLURM_ARRAY_TASK_ID ] && echo ok > $2/$SLURM_ARRAY_TASK_ID.fq\n",
       broken1: "",
     });
-    await project.fails("sbatch", ...flags, "job.sh");
+    await project.fails("sbatch", ...flags, "--ignore", "broken*", "job.sh");
     rmSync(project.path("broken1"));
     await project.succeeds("sbatch", ...flags, "job.sh");
     project.takeCalls();

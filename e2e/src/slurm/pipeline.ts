@@ -11,7 +11,7 @@ const scripts = {
   "array.sh": `${header}
 #SBATCH --array=1-3%1
 set -e
-hostname > began${index}
+hostname >> began${index}
 while [ -e hold${index} ]; do sleep 0.5; done
 [ ! -e fail${index} ]
 sed -n "${index}"p numbers > part${index}`,
@@ -47,7 +47,7 @@ export class Pipeline {
   /** Waits until an index has started, and returns its node. */
   async nodeOf(number: number): Promise<string> {
     const wait = `until ls | grep -qx began${number} && [ -s began${number} ]; do sleep 0.5; done`;
-    return (await this.folder.run(`${wait}; cat began${number}`)).join();
+    return (await this.folder.run(`${wait}; tail -1 began${number}`)).join();
   }
 
   /** Waits for the last steps, and returns what each that ran has merged. */

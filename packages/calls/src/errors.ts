@@ -64,10 +64,12 @@ export class StaleOutputError extends AcmeError {
   constructor(paths: readonly string[], reason: string) {
     const shown =
       paths.slice(0, callLimits.pathsShown).join(", ") +
-      (paths.length > callLimits.pathsShown ? " and others" : "");
+      (paths.length > callLimits.pathsShown
+        ? ` and ${paths.length - callLimits.pathsShown} more`
+        : "");
     super(
       (spell) =>
-        `the call has used ${shown}, which an earlier attempt made before this change: ${reason}. Delete ` +
+        `a call has used ${shown}, which an earlier attempt made before this change: ${reason}. Delete ` +
         "that output and run again, or give " +
         `${spell("resume: { acceptChanges: true }", "--accept-changes")} if it is still right`,
     );

@@ -11,7 +11,7 @@ export const callLimits = Object.freeze({
   logTailChars: 4_000,
   logShownChars: 64_000,
   /** How many files an error names. */
-  pathsShown: 3,
+  pathsShown: 20,
   /** Exclusive upper bound of a run's integer seed. */
   seeds: 2 ** 32,
 });

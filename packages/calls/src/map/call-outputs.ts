@@ -86,7 +86,9 @@ export function staleOutputsUsed(
   if (staleOutputs.size === 0) return [];
   return found.flatMap(({ path, stats, isRead }) => {
     const stale = staleOutputs.get(path);
-    if (stale === undefined || (!isRead && stale.maker !== id)) return [];
+    if (stale === undefined) return [];
+    if (stale.maker !== id && stale.scope !== "any" && (!isRead || stale.scope === "maker"))
+      return [];
     const isUsed =
       stats === undefined
         ? !outputs.some(([one]) => one.startsWith(`${path}/`))

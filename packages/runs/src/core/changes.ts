@@ -5,6 +5,7 @@ import type { Difference } from "./difference.js";
 import { folderOf, isIncidental, isLog, isNote, nameOf, typeOf } from "./file-names.js";
 import { type FileStamp, isAbsent } from "./file-versions.js";
 import type { RunOutputs } from "./run-outputs.js";
+import type { ShadowFinder } from "./search-paths.js";
 
 export interface Change {
   readonly verdict: "outdated" | "doubtful";
@@ -26,6 +27,7 @@ export interface RunFacts {
   readonly outputs: RunOutputs;
   /** The files that any call has read. */
   readonly opened: ReadonlySet<string>;
+  readonly shadowed: ShadowFinder;
   /** Formats a path for messages. */
   readonly shown: (path: string) => string;
 }
@@ -62,12 +64,19 @@ export function fileChange(
   return { verdict, reason: `${shown(before[1])} ${event}`, isLoss: isLoss === true };
 }
 
-function valueChange({ before, now }: Difference, { shown }: RunFacts): Change {
+function valueChange(
+  { before, now }: Difference,
+  { shown, shadowed }: RunFacts,
+): Change | undefined {
   const [kind, name, oldState] = before;
   const newState = now[2];
   const doubt = (reason: string): Change => ({ verdict: "doubtful", reason });
   if (kind === "interpreter") return doubt(`the interpreter was ${oldState}, and is ${newState}`);
   if (kind === "program") return doubt(`${name} was ${oldState}, and is ${newState}`);
+  if (kind === "search") {
+    const loaded = shadowed(`${oldState}`, `${newState}`);
+    return loaded === undefined ? undefined : doubt(`${name} now leads to another ${loaded}`);
+  }
   if (kind === "software") {
     const isVersion = !`${oldState}`.startsWith("#");
     if (newState === "")

@@ -35,6 +35,7 @@ export type NamesKind = "listing" | "glob";
  * - `module`: the hash of a module's text. `version`: the `code_hash` of the function and its scripts.
  * - `software`: the version of an installed package or program, named by its path.
  * - `program`: the file that the submitting program's PATH gives for a name.
+ * - `search`: the folders of a variable such as PYTHONPATH in the submitting program.
  * - `interpreter`: the Python or Node that runs the function.
  */
 export type ValueKind =
@@ -47,6 +48,7 @@ export type ValueKind =
   | "version"
   | "software"
   | "program"
+  | "search"
   | "interpreter";
 
 export type FileDependency = readonly [kind: FileKind, path: string, state: FileVersion];

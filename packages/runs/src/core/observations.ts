@@ -151,6 +151,13 @@ export class Observations {
     for (const entries of this.#persistentByProcess.values()) yield* entries;
   }
 
+  /** The outputs that these attempts have read or found. */
+  outputsUsed(counts: (attempt: Attempt) => boolean): Set<string> {
+    const attempts = [...this.attempts.values()].flat().filter(counts);
+    const lists = new Set(attempts.flatMap((one) => [...this.listsOf(one), one.persistent]));
+    return new Set([...lists].flat().flatMap(([, path]) => (this.outputs.has(path) ? path : [])));
+  }
+
   /** The modules that any call has imported. */
   modulePaths(): Set<string> {
     const entries = [...this.common.values()].flat();

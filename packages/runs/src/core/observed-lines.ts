@@ -69,5 +69,10 @@ export interface StaleOutput {
   readonly stamp: FileStamp;
   /** The number of the call that made it. */
   readonly maker: number;
+  /**
+   * By default it fails every call that reads it, and its maker if that only finds it. `any` if its maker has
+   * been removed, so that any call may take its place. `maker` if it was overwritten, and is input for the others.
+   */
+  readonly scope?: "any" | "maker" | undefined;
   readonly reason: string;
 }

@@ -73,6 +73,8 @@ export interface DesiredState {
     readonly version: string;
     /** Describes how the code differs from the last accepted version. Undefined if it is the same. */
     readonly change: string | undefined;
+    /** Set if that description names nothing, so that a changed package says more. */
+    readonly isUnnamed?: boolean;
   };
   /** The files that a call names or needs, by its position. */
   readonly groupsAt: (at: number) => readonly FileGroup[];
@@ -87,6 +89,8 @@ export interface DesiredState {
   readonly redoesDoubtful: boolean;
   /** True when checking calls that have already run. Changes are then only listed. */
   readonly isReview?: boolean;
+  /** Files to take for unchanged, to find out whether anything else has changed. */
+  readonly unchanged?: ReadonlySet<string>;
   /** The numbers of the calls that the user asked to recompute. */
   readonly redo: ReadonlySet<number>;
   /** Formats a path for messages. */

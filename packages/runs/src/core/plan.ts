@@ -23,6 +23,7 @@ import { taskIdAt } from "./match-calls.js";
 import type { StaleOutput } from "./observed-lines.js";
 import type { CallsByReason, CurrentState, DesiredState, Plan, ResultInfo } from "./plan-types.js";
 import { RunOutputs } from "./run-outputs.js";
+import { findStaleOutputs } from "./stale-outputs.js";
 import { type Finding, type Subject, Verdicts } from "./verdicts.js";
 
 /** Whether the result of call `id`, computed under `revision`, is valid under the accepted plan. */
@@ -34,6 +35,11 @@ export const countsUnder = (
 
 export function plan(current: CurrentState, desired: DesiredState): Plan {
   return new Planner(current, desired).plan();
+}
+
+function addOnce(reasons: CallsByReason, reason: string, id: number): void {
+  const ids = getOrInsert(reasons, reason, () => []);
+  if (ids.at(-1) !== id) ids.push(id);
 }
 
 /** Collects what the user accepts. Many calls share their lists of differences. */
@@ -87,7 +93,7 @@ class Planner {
   #changesResults = false;
 
   constructor(current: CurrentState, desired: DesiredState) {
-    const { count, calls, code, update, shown, groupsAt } = desired;
+    const { count, calls, code, update, shown, groupsAt, unchanged } = desired;
     const { results, evidence } = current;
     this.#current = current;
     this.#desired = desired;
@@ -104,8 +110,8 @@ class Planner {
     const missingOf = (id: number) => desired.missingProducts.get(this.#positions.get(id) ?? -1);
     const reason = code.change ?? "made by an earlier version of the code";
     this.#verdicts = new Verdicts(evidence, {
-      ...{ outputs: this.#outputs, updates: update, groupsOf, missingOf, shown },
-      code: { version: code.version, reason },
+      ...{ outputs: this.#outputs, updates: update, groupsOf, missingOf, shown, unchanged },
+      code: { ...code, reason },
     });
   }
 
@@ -254,24 +260,21 @@ class Planner {
     if (findings.length === 0) return;
     const counting = findings.filter((one) => !this.#acceptCode(id, one));
     const outdated = counting.filter(({ verdict }) => verdict === "outdated");
-    const first = outdated.find(({ of }) => of === "data") ?? outdated[0] ?? counting[0];
-    if (first === undefined) return;
+    if (counting.length === 0) return;
     if (accepts === "all" || (accepts === "doubts" && outdated.length === 0)) {
       for (const one of counting) this.#accept(id, one);
       return;
     }
     const { blocking, blockingCode, doubtful } = this.#reasons;
-    addTo(
-      outdated.length === 0 ? doubtful : first.of === "data" ? blocking : blockingCode,
-      first.reason,
-      id,
-    );
+    // Whoever accepts the changes should have been told of more than the first.
+    for (const { of, reason } of outdated)
+      addOnce(of === "data" ? blocking : blockingCode, reason, id);
+    if (outdated.length === 0) for (const { reason } of counting) addOnce(doubtful, reason, id);
   }
 
   #accept(id: number, finding: Finding): void {
     this.#accepted.add(id, finding);
-    const ids = getOrInsert(this.#reasons.accepted, finding.reason, () => []);
-    if (ids.at(-1) !== id) ids.push(id);
+    addOnce(this.#reasons.accepted, finding.reason, id);
   }
 
   /** @returns whether `acceptNewCode` covers this finding */
@@ -283,9 +286,15 @@ class Planner {
 
   /** Finds the outputs that the pending calls must not build on, and the calls that are known to do so. */
   #staleOutputs(): StaleOutput[] {
-    const { accepts } = this.#desired;
+    const { accepts, count } = this.#desired;
     const { evidence, results } = this.#current;
-    const stale = new Map(this.#verdicts.staleOutputs().map((one) => [one.path, one]));
+    const isRemoved = (id: number) => count !== undefined && !this.#positions.has(id);
+    const found = findStaleOutputs(evidence, {
+      outputs: this.#outputs,
+      verdicts: this.#verdicts,
+      isRemoved,
+    });
+    const stale = new Map(found.map((one) => [one.path, one]));
     for (const [path, { findings, maker }] of stale) {
       if (!findings.every((one) => this.#isAcceptedCode(one))) continue;
       stale.delete(path);
@@ -325,7 +334,7 @@ class Planner {
       for (const path of listing === undefined ? group.files : [...group.files, listing]) {
         const latest = evidence.table.latest(path);
         const now = evidence.today.file(path);
-        if (isAbsent(now) || (latest !== undefined && hasSameContent(latest, now))) continue;
+        if (latest === undefined ? isAbsent(now) : hasSameContent(latest, now)) continue;
         if (kind !== "needed" && this.#outputs.get(path) !== undefined) continue;
         // Do not start tracking a file that appeared after the calls naming it were planned. Those calls
         // probably wrote it.

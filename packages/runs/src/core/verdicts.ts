@@ -21,11 +21,12 @@ import {
 } from "./dependency.js";
 import { type Difference, difference, isSameFile, type Recorder } from "./difference.js";
 import { folderOf } from "./file-names.js";
-import { absentFile, isAbsent, unknownFile } from "./file-versions.js";
+import { absentFile, type FileStamp, isAbsent, unknownFile } from "./file-versions.js";
 import type { Attempt } from "./observations.js";
-import type { ObservationGap, StaleOutput } from "./observed-lines.js";
+import type { ObservationGap } from "./observed-lines.js";
 import type { Evidence } from "./plan-types.js";
 import type { RunOutputs } from "./run-outputs.js";
+import { shadowFinder } from "./search-paths.js";
 import { nearbyEntries } from "./snapshots.js";
 
 /** A change, with the differences that the user accepts by accepting it. */
@@ -46,12 +47,17 @@ export interface Subject {
 interface MapFacts {
   readonly outputs: RunOutputs;
   readonly updates: boolean;
+  readonly unchanged: ReadonlySet<string> | undefined;
   /** The files that a call names, by its number. */
   groupsOf(id: number): readonly FileGroup[];
   /** A path or pattern of a call's `makes` that nothing matches today. */
   missingOf(id: number): string | undefined;
   /** Describes how today's code differs. */
-  readonly code: { readonly version: string; readonly reason: string };
+  readonly code: {
+    readonly version: string;
+    readonly reason: string;
+    readonly isUnnamed?: boolean;
+  };
   readonly shown: (path: string) => string;
 }
 
@@ -90,7 +96,8 @@ export class Verdicts {
     const value: Today["value"] = (kind, name) =>
       kind === "version" ? map.code.version : today.value(kind, name);
     this.#surroundings = { today: { ...today, value }, outputs, activeUntilMs, isIgnored };
-    this.#run = { outputs, opened: observations.opened, shown };
+    const shadowed = shadowFinder(evidence);
+    this.#run = { outputs, opened: observations.opened, shown, shadowed };
     this.#accepted = acceptances
       .filter(({ untilUpdate }) => !(untilUpdate && updates))
       .map((one) => ({
@@ -127,26 +134,24 @@ export class Verdicts {
     return entries.some((entry) => difference(entry, { revision }, this.#surroundings));
   }
 
-  /** The outputs that are as calls left them, but were made from something that has changed. */
-  staleOutputs(): (StaleOutput & { findings: Finding[] })[] {
-    const { outputs } = this.#map;
-    const findingsByMaker = new Map<Attempt, Finding[]>();
-    const findingsOf = (maker: Attempt) =>
-      getOrInsert(findingsByMaker, maker, () =>
-        this.#withSources(this.#subjectOf(maker), [maker], maker.id, true),
-      );
-    return [...this.#evidence.observations.outputs].flatMap(([path, { stamp, writers }]) => {
-      const makers = outputs.makersOf(path);
-      const findings = makers.flatMap(findingsOf);
-      const [maker, reason] = [makers[0]?.id, findings[0]?.reason];
-      if (maker === undefined || reason === undefined || stamp === undefined) return [];
-      const isFolder = writers.some(({ how }) => how === "folder");
-      const isAsLeft = isFolder
-        ? this.#evidence.today.value("path", path) === "folder"
-        : !isAbsent(stamp) && isSameFile(path, stamp, this.#surroundings);
-      if (!isAsLeft || this.#evidence.isIgnored(path)) return [];
-      return { path, stamp: this.#evidence.today.file(path), maker, reason, findings };
-    });
+  /** The changes since an attempt, which its outputs therefore lack. */
+  sinceAttempt(maker: Attempt): readonly Finding[] {
+    return this.#withSources(this.#subjectOf(maker), [maker], maker.id, true);
+  }
+
+  /** Whether an output is as the run left it, and otherwise the change, unless the user has accepted it. */
+  ofOutput(path: string, stamp: FileStamp, maker: Attempt): readonly Finding[] | "as left" {
+    if (isSameFile(path, stamp, this.#surroundings)) return "as left";
+    const inquiry = { recorder: maker, accepted: this.#acceptedFor(maker.id, maker.revision) };
+    const differences = this.#compare([["output", path, stamp]], inquiry);
+    const reason = `${this.#map.shown(path)} was overwritten`;
+    return differences.length === 0
+      ? []
+      : [{ verdict: "doubtful", reason, of: "data", differences }];
+  }
+
+  #acceptedFor(id: number, revision: number): readonly Accepted[] {
+    return this.#accepted.filter((one) => revision <= one.revision && (one.ids?.has(id) ?? true));
   }
 
   #subjectOf({ id, revision, endedMs }: Attempt): Subject {
@@ -175,8 +180,9 @@ export class Verdicts {
   }
 
   #sourcesOf(attempt: Attempt): Attempt[] {
-    const { observations, isIgnored } = this.#evidence;
-    const isOutput = ([, path]: Dependency) => observations.outputs.has(path) && !isIgnored(path);
+    const { observations, isIgnored, scripts } = this.#evidence;
+    const isOutput = ([, path]: Dependency) =>
+      observations.outputs.has(path) && !isIgnored(path) && !scripts.has(path);
     const [used = none, ...shared] = observations.listsOf(attempt);
     const sharedEntries = [...shared, attempt.persistent].flatMap((list) =>
       getOrInsert(this.#outputsRead, list, () => list.filter(isOutput)),
@@ -201,16 +207,16 @@ export class Verdicts {
       groups.some(({ kind, files }) => kind === "needed" && files.includes(path));
     const inquiry: Inquiry = {
       recorder: { id, revision, needs },
-      accepted: this.#accepted.filter(
-        (one) => revision <= one.revision && (one.ids?.has(acceptedFor) ?? true),
-      ),
+      accepted: this.#acceptedFor(acceptedFor, revision),
       findings: [],
       groups,
       isFullyObserved: !hasGaps && !isEarlier,
       reads: () => (reads ??= this.#readsOf(attempts)),
       hasOwnVersion: (path) =>
         inquiry.reads().has(path) ||
-        attempts.some(({ used }) => used.some(([kind, name]) => kind === "named" && name === path)),
+        attempts.some(({ used }) =>
+          used.some((one) => one[1] === path && (one[0] === "named" || one[2] === "absent")),
+        ),
     };
     for (const attempt of attempts) this.#judgeObserved(attempt, inquiry, isSource);
     // An earlier release observed the files that calls read, but not their listings.
@@ -284,7 +290,7 @@ export class Verdicts {
   }
 
   #judgeRevision({ revision, codeHash }: Subject, inquiry: Inquiry): void {
-    const { version, reason } = this.#map.code;
+    const { version, isUnnamed } = this.#map.code;
     const rule = (one: Difference) =>
       this.#evidence.scripts.has(one.before[1])
         ? undefined
@@ -295,6 +301,8 @@ export class Verdicts {
       this.#add(this.#compareOnce(this.#newSettings(revision), inquiry), inquiry, rule);
       return;
     }
+    const { reason } =
+      (isUnnamed && inquiry.findings.find(({ of }) => of === "code")) || this.#map.code;
     const entries = getOrInsert(this.#lists, codeHash, (): Dependency[] => [
       ["version", "", codeHash],
     ]);
@@ -405,12 +413,16 @@ export class Verdicts {
     return inputs.length > 0 && inputs.every((path) => isAbsent(today.file(path)));
   }
 
-  #compare(entries: readonly Dependency[], { recorder, accepted }: Inquiry, isOwn = true) {
+  #compare(
+    entries: readonly Dependency[],
+    { recorder, accepted }: Pick<Inquiry, "recorder" | "accepted">,
+    isOwn = true,
+  ) {
     const differences: Difference[] = [];
     const by = isOwn ? recorder : { revision: recorder.revision };
     for (const entry of entries) {
       const found = difference(entry, by, this.#surroundings);
-      if (found === undefined) continue;
+      if (found === undefined || this.#map.unchanged?.has(entry[1])) continue;
       const others = this.#acceptedStates(entry, accepted).map((one) =>
         difference(one, by, this.#surroundings),
       );
@@ -462,6 +474,8 @@ export class Verdicts {
     const { codeData, settings } = this.#evidence;
     if (codeData.has(name) || (kind === "variable" && settings.some((one) => one[1] === name)))
       return "setting";
-    return /^(?:code|module|version|software|program|interpreter)$/.test(kind) ? "code" : "data";
+    return /^(?:code|module|version|software|program|search|interpreter)$/.test(kind)
+      ? "code"
+      : "data";
   }
 }

@@ -21,6 +21,7 @@ import { publishRecord } from "../files/frame-files.js";
 import { isFileName } from "../files/result-names.js";
 import { readEarlierAcceptances, readFileEntries } from "./migration.js";
 import { type Move, moveBetween } from "./project-move.js";
+import type { AcceptedChange } from "./provenance.js";
 import type { StoredRun } from "./run-file.js";
 
 /** The file information that workers need. It is stored so that a later coordinator can pass it on too. */
@@ -54,6 +55,7 @@ interface StoredRecord {
   readonly versions?: FileEntries;
   readonly revisions?: readonly RevisionRecord[];
   readonly acceptances?: readonly Acceptance[];
+  readonly accepted?: readonly AcceptedChange[];
   readonly inputFiles?: readonly (readonly [path: string, sha256: string])[];
   readonly watched?: WatchedFiles | undefined;
 }
@@ -68,6 +70,7 @@ export class FileRecord {
   readonly table: FileTable;
   readonly revisions: Map<number, RevisionRecord>;
   acceptances: readonly Acceptance[];
+  accepted: readonly AcceptedChange[];
   /** The hashes of the tables and lists from which the inputs were read. */
   inputFiles: NonNullable<StoredRecord["inputFiles"]>;
   /** True if the run is new, or was started by a release that recorded no files. */
@@ -107,6 +110,7 @@ export class FileRecord {
       (one) =>
         move ? { ...one, states: one.states.map((entry) => moveDependency(entry, move)) } : one,
     );
+    this.accepted = stored?.accepted ?? [];
     this.inputFiles = (stored?.inputFiles ?? []).map(([path, sha256]) => [moved(path), sha256]);
     this.isFirst = stored === undefined;
     this.watched = stored?.watched && {
@@ -137,8 +141,8 @@ export class FileRecord {
   }
 
   get #metadata() {
-    const { revisions, acceptances, inputFiles, watched } = this;
-    return { revisions: [...revisions.values()], acceptances, inputFiles, watched };
+    const { revisions, acceptances, accepted, inputFiles, watched } = this;
+    return { revisions: [...revisions.values()], acceptances, accepted, inputFiles, watched };
   }
 
   #metadataJson(): string {

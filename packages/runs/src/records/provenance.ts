@@ -104,14 +104,21 @@ export function provenanceAttributes(run: RunFile, start: SessionStart): Attribu
   };
 }
 
+/** A change despite which the user has kept results. */
+export interface AcceptedChange {
+  readonly at: string;
+  readonly change: string;
+  readonly calls: readonly number[];
+}
+
 /** One session in `provenance.json`. */
 interface SessionRecord {
   readonly session: number;
   readonly start: SessionStart;
   readonly where: SessionLocation | undefined;
   readonly options: unknown;
-  /** The changes despite which the user has kept results, with the numbers of their calls. */
-  readonly accepted?: readonly { readonly change: string; readonly calls: readonly number[] }[];
+  /** Those of all sessions, since one that makes no call leaves no entry. */
+  readonly accepted: readonly AcceptedChange[];
   readonly codeHash: string;
   /** The number of results that already existed when the session started. */
   readonly found: number;
@@ -128,7 +135,7 @@ interface SessionRecord {
  */
 export async function writeProvenance(
   { run, paths }: Pick<StoredRun, "run" | "paths">,
-  { where, start, ...session }: SessionRecord,
+  { where, start, accepted, ...session }: SessionRecord,
   after?: Promise<unknown>,
 ): Promise<void> {
   const { runId, name, count, created, resultShape, resultDtype, fsync, code, inputs } = run;
@@ -144,6 +151,7 @@ export async function writeProvenance(
     code,
     inputs,
     storage,
+    ...(accepted.length > 0 && { accepted }),
   };
   const currentSession = {
     ...session,

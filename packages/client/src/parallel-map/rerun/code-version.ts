@@ -16,11 +16,13 @@ import {
 import { displayPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 import { type PickledPair, switchedModules } from "./pickled-changes.js";
-import { type Code, codeDifferences } from "./stored-code.js";
+import { type Code, codeDifferences, unnamedCodeChange } from "./stored-code.js";
 
 interface CodeRequest {
   readonly code: Code;
   readonly pickled: PickledPair | undefined;
+  /** The Python file whose text is part of the function. */
+  readonly pythonFile: string | undefined;
   readonly files: CodeFiles;
   readonly storedRun: StoredRun;
   readonly cwd: string;
@@ -35,7 +37,7 @@ export interface ComparedCode {
 }
 
 export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
-  const { code, pickled, files, storedRun, cwd, record, survey } = request;
+  const { code, pickled, pythonFile, files, storedRun, cwd, record, survey } = request;
   const { place, code: acceptedVersions } = storedRun.run;
   const isMoved = isSameProject(place, placeOf(cwd, storedRun.paths.folder));
   const hash = hashWithScripts(code.hash, request);
@@ -50,7 +52,9 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
   const move = isMoved ? moveBetween(place?.cwd, cwd) : undefined;
   const moduleSwitches = pickled ? switchedModules(pickled, files.scripts, move !== undefined) : [];
   const changes = [
-    ...(await codeDifferences(code, storedRun, move)),
+    ...(await codeDifferences(code, storedRun, move)).map((text) =>
+      text === unnamedCodeChange && pythonFile ? `${displayPath(pythonFile, cwd)} changed` : text,
+    ),
     ...moduleSwitches,
     ...describeEdits(files.scripts),
   ];
@@ -63,7 +67,7 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
   const isSame = version === latestVersion?.sha256;
   const change = isSame || latestVersion === undefined ? undefined : firstOf(changes, "; ");
   return {
-    ofPlan: { version, change },
+    ofPlan: { version, change, isUnnamed: change === unnamedCodeChange },
     versions: (revision) => [
       ...(isSame ? acceptedVersions.slice(0, -1) : acceptedVersions),
       {

@@ -17,14 +17,13 @@ import {
   taskIdAt,
 } from "@acme/runs";
 import { ArgumentError } from "../../errors.js";
-import { getPickled } from "../../python/python-function.js";
+import { getPickled, getPythonInfo } from "../../python/python-function.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { displayPath } from "./call-files.js";
 import { type CodeFiles, codeFiles, noCodeFiles } from "./code-files.js";
 import { type ComparedCode, compareCode } from "./code-version.js";
 import { compareInputs, type InputsComparison } from "./compare-inputs.js";
-import { withoutLists } from "./grown-lists.js";
 import { gapOfAllCalls } from "./observation.js";
 import { runsStoredModules } from "./python-files.js";
 import { findRefusal } from "./refusal.js";
@@ -92,7 +91,9 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
   });
   const nameCalls = makeCallsFormatter(scriptArrayIndices(map), calls);
   files.needed.assertNoneMissing(map.cwd, nameCalls);
-  const runContext = { storedRun, pickled, cwd: map.cwd, record, survey: files.survey };
+  const target = getPythonInfo(map.fn)?.target;
+  const pythonFile = target?.type === "source" && !pickled ? target.source.filename : undefined;
+  const runContext = { storedRun, pickled, pythonFile, cwd: map.cwd, record, survey: files.survey };
   const code = await compareCode({ code: input.code, files: foundCodeFiles, ...runContext });
   // Always update a run that has no results. There are no old results to mix with new ones, and a failed
   // first try must not stop the user from running corrected code.
@@ -125,7 +126,7 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
   return {
     ...{ plan: planned, calls, code, record, files, lookedMs, results, changedTables, refusal },
     codeFiles: foundCodeFiles,
-    planWithout: (lists) => planWith({ groupsAt: withoutLists(desired.groupsAt, lists) }),
+    planWithout: (lists) => planWith({ unchanged: new Set(lists) }),
     planFor: (verified) => plan({ ...stored, results: newestResults(verified) }, desired),
   };
 }

@@ -5,6 +5,7 @@ import {
   absentFile,
   closeSnapshot,
   type Evidence,
+  type FileGroup,
   type FileRecord,
   hasSameSizeAndTime,
   type Observations,
@@ -25,6 +26,8 @@ export interface EndedCalls {
   readonly listing: Evidence["listing"];
   /** Whether `makes` or the text of a batch script names a path as an output. */
   isDeclared(path: string): boolean;
+  /** What the arguments and the text of a batch script name. */
+  readonly groups: ReadonlySet<FileGroup>;
 }
 
 export function linesAfterCalls(ended: EndedCalls): ObservedLine[] {
@@ -80,7 +83,16 @@ function endSnapshot(ended: EndedCalls): Output[] {
     { listing, untilMs, isOutput },
   );
   record.revisions.set(revision, { ...current, snapshot });
+  // An index points into a glob of inputs, so a file that appears there changes what it means.
+  const inputs = new Set(start.files.flatMap(([path]) => (isOutput(path) ? [] : path)));
+  const listed = new Set(
+    [...ended.groups].flatMap(({ kind, files }) =>
+      kind === "glob" && files.some((path) => inputs.has(path)) ? files : [],
+    ),
+  );
   return outputs.filter(
-    ([path, , stamp]) => observations.outputs.get(path)?.stamp?.mtimeMs !== stamp?.mtimeMs,
+    ([path, , stamp]) =>
+      (isOutput(path) || !listed.has(path)) &&
+      observations.outputs.get(path)?.stamp?.mtimeMs !== stamp?.mtimeMs,
   );
 }

@@ -2,8 +2,8 @@
 // the same item, so the user can keep its result.
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { type Evidence, type FileGroup, type FileStamp, rerunLimits } from "@acme/runs";
-import { getOrInsert, orElse } from "@acme/runtime/values";
+import { type Evidence, type FileStamp, rerunLimits } from "@acme/runs";
+import { orElse } from "@acme/runtime/values";
 
 const newline = 0x0a;
 
@@ -31,20 +31,4 @@ export function grownLists(
       earlierVersions.every((one) => isAppendedVersion(content, table.withHash(path, one)))
     );
   });
-}
-
-/** Returns the files of each call, without those lists. */
-export function withoutLists(
-  groupsAt: (at: number) => readonly FileGroup[],
-  lists: readonly string[],
-) {
-  // The planner caches by group, so a group that calls share must remain one object.
-  const filteredGroups = new Map<FileGroup, FileGroup>();
-  const filterGroup = (group: FileGroup) =>
-    getOrInsert(filteredGroups, group, () => ({
-      ...group,
-      files: group.files.filter((path) => !lists.includes(path)),
-    }));
-  return (at: number) =>
-    groupsAt(at).map((group) => (group.kind === "code" ? filterGroup(group) : group));
 }

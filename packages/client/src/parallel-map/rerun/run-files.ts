@@ -87,7 +87,7 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   const unrecorded = [
     ...(await adoptEarlierResults(request, evidence)),
     ...(request.hasEndedCalls
-      ? linesAfterCalls({ ...ended, isDeclared: named.declaredOutputs() })
+      ? linesAfterCalls({ ...ended, isDeclared: named.declaredOutputs(), groups: named.groups })
       : []),
   ];
   for (const line of unrecorded) observations.add(line);

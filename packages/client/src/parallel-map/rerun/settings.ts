@@ -1,7 +1,7 @@
 // Finds the dependencies that the submitting program knows for all calls of a map: the variables and shell
-// functions that a command's text names, and the interpreter of a function.
+// functions that a command's text names, the interpreter of a function, and the search paths for code.
 import { readFileSync, realpathSync } from "node:fs";
-import { basename, dirname } from "node:path";
+import { basename, dirname, resolve } from "node:path";
 import { type CommandSpec, softwareVersion, templateText, variableState } from "@acme/calls";
 import { rerunLimits, stampOf, type ValueDependency } from "@acme/runs";
 import { orElse } from "@acme/runtime/values";
@@ -23,6 +23,22 @@ export interface MapSettings {
 const setsSearchPath =
   /\b(?:module|ml|conda|(?:micro)?mamba|spack|pixi|activate|use)\b|\bPATH=|(?:source|\.)\s+\S*(?:rc|profile)\b/;
 
+const searchVariables = [
+  ...["PYTHONPATH", "R_LIBS", "R_LIBS_USER", "R_LIBS_SITE", "JULIA_LOAD_PATH", "NODE_PATH"],
+  ...["PERL5LIB", "MATLABPATH", "OCTAVE_PATH", "LD_LIBRARY_PATH"],
+];
+
+/** Folders in the project are relative, so that it may move. */
+const searchEntries = (cwd: string): ValueDependency[] =>
+  searchVariables.map((name) => {
+    const folders = process.env[name]?.split(":").filter(Boolean) ?? [];
+    return [
+      "search",
+      name,
+      folders.map((one) => displayPath(resolve(cwd, one), cwd) || ".").join(":"),
+    ];
+  });
+
 /** @param scripts - the paths of the scripts and programs that a command is known to run */
 export function mapSettings(map: MapInFolder, scripts: readonly string[]): MapSettings {
   const { fn, options, cwd } = map;
@@ -32,7 +48,8 @@ export function mapSettings(map: MapInFolder, scripts: readonly string[]): MapSe
     const python =
       typeof options.python === "string" ? describePython(options.python, cwd) : undefined;
     const interpreter = getPythonInfo(fn) === undefined ? `Node ${process.versions.node}` : python;
-    return { entries: interpreter ? [["interpreter", "", interpreter]] : [], searchPath: ownPath };
+    const entries: ValueDependency[] = interpreter ? [["interpreter", "", interpreter]] : [];
+    return { entries: [...entries, ...searchEntries(cwd)], searchPath: ownPath };
   }
   const texts = commandTexts(spec, scripts);
   const names = spec.script
@@ -43,7 +60,10 @@ export function mapSettings(map: MapInFolder, scripts: readonly string[]): MapSe
       );
   const hasOwnPath = texts.some(({ text, isShell }) => isShell && setsSearchPath.test(text));
   return {
-    entries: names.map((name) => ["variable", name, variableState(name)]),
+    entries: [
+      ...names.map((name): ValueDependency => ["variable", name, variableState(name)]),
+      ...searchEntries(cwd),
+    ],
     searchPath: hasOwnPath ? undefined : ownPath,
   };
 }

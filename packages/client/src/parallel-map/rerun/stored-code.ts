@@ -168,6 +168,8 @@ async function decodeData(frames: Frames): Promise<StoredData | undefined> {
   }
 }
 
+export const unnamedCodeChange = "the function or something it uses changed";
+
 /**
  * Returns phrases that describe how a function differs from the stored version. Moving the project does not
  * count.
@@ -179,7 +181,7 @@ export async function codeDifferences(
 ): Promise<readonly string[]> {
   const { sha256, stored = sha256 } = storedRun.run.code.at(-1) ?? {};
   if (stored === undefined || stored === code.hash || stored === code.formerHash) return [];
-  const genericChange = ["the function or something it uses changed"];
+  const genericChange = [unnamedCodeChange];
   try {
     if ((await readCode(storedRun, undefined)).hash === code.hash) return [];
     const storedCode = await readCode(storedRun, move);

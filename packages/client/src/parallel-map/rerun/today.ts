@@ -18,7 +18,8 @@ export function lookAtToday({ survey, record, settings, storedModules }: TodaySo
   const readValue: Today["value"] = (kind, name) => {
     if (kind === "variable") return variableState(name);
     if (kind === "module") return storedModules?.get(name) ?? survey.hashOf(name) ?? "";
-    if (kind === "interpreter") return settings.entries.find((entry) => entry[0] === kind)?.[2];
+    if (kind === "interpreter" || kind === "search")
+      return settings.entries.find((entry) => entry[0] === kind && entry[1] === name)?.[2];
     if (kind === "program") return findProgram(name, settings.searchPath ?? "");
     return currentValue(kind, name);
   };

@@ -82,6 +82,11 @@ function recordPlan(map: MapOnDisk, compared: Comparison, revision: number): voi
     ...record.acceptances.filter(({ untilUpdate }) => !(untilUpdate && replacesOldCode)),
     ...planned.acceptances.map((one) => ({ ...one, revision })),
   ];
+  const at = new Date().toISOString();
+  record.accepted = [
+    ...record.accepted,
+    ...Array.from(planned.accepted, ([change, calls]) => ({ at, change, calls })),
+  ];
   const { inputFiles = acceptChanges ? record.inputFiles.map(([path]) => path) : undefined } =
     map.options;
   if (inputFiles !== undefined || compared.calls.isRevised)

@@ -31,7 +31,7 @@ export function failedEntry(failure: MapFailure, codeHash: string): FailedEntry 
 
 type ProvenanceRecord = Parameters<typeof writeProvenance>[1];
 
-type SessionProgress = Omit<ProvenanceRecord, "start" | "options">;
+type SessionProgress = Omit<ProvenanceRecord, "start" | "options" | "accepted">;
 
 /** Writes a session's entry in `provenance.json`. Calls do not wait for git, which is slow in a large checkout. */
 export class ProvenanceWriter {
@@ -65,12 +65,10 @@ export class ProvenanceWriter {
 
   /** @param after - the file gets its final name only once this promise has resolved */
   async write(progress: SessionProgress, after?: Promise<unknown>): Promise<void> {
-    const { map, run } = this.#setup;
+    const { map, run, files } = this.#setup;
     const { client, signal, attributes, inputWarnings, inputFiles, ...options } = map.options;
     const start = { ...this.#setup.start, git: this.#git };
-    const reasons = run.planned?.compared.plan.accepted ?? [];
-    const accepted = Array.from(reasons, ([change, calls]) => ({ change, calls }));
-    const session = { ...progress, start, options, ...(accepted.length > 0 && { accepted }) };
+    const session = { ...progress, start, options, accepted: files.record.accepted };
     await writeProvenance(run.storedRun, session, after);
   }
 }

@@ -1,0 +1,61 @@
+// Finds the outputs on which no call may build, because a fresh run would not make them as they are.
+import { getOrInsert } from "@acme/runtime/values";
+import { isAbsent } from "./file-versions.js";
+import type { Attempt } from "./observations.js";
+import type { StaleOutput } from "./observed-lines.js";
+import type { Evidence } from "./plan-types.js";
+import type { RunOutputs } from "./run-outputs.js";
+import type { Finding, Verdicts } from "./verdicts.js";
+
+interface RunView {
+  readonly outputs: RunOutputs;
+  readonly verdicts: Verdicts;
+  /** Whether a call is no longer among the inputs. */
+  isRemoved(id: number): boolean;
+}
+
+const otherArguments: Finding = {
+  verdict: "outdated",
+  reason: "the call that made it is no longer among the inputs",
+  of: "data",
+  differences: [],
+};
+
+export function findStaleOutputs(
+  { observations, today, isIgnored, scripts }: Evidence,
+  { outputs, verdicts, isRemoved }: RunView,
+): (StaleOutput & { readonly findings: readonly Finding[] })[] {
+  const findingsByMaker = new Map<Attempt, readonly Finding[]>();
+  let inUse: ReadonlySet<string> | undefined;
+  // What the remaining calls have used, such as a shared index, is not particular to its maker's arguments.
+  const isInUse = (path: string) => {
+    inUse ??= observations.outputsUsed((one) => one.hasSucceeded && !isRemoved(one.id));
+    return inUse.has(path);
+  };
+  return [...observations.outputs].flatMap(([path, { stamp, writers }]) => {
+    const makers = outputs.makersOf(path);
+    const [maker] = makers;
+    if (maker === undefined || stamp === undefined || isIgnored(path) || scripts.has(path))
+      return [];
+    const isFolder = writers.some(({ how }) => how === "folder");
+    const isThere = isFolder
+      ? today.value("path", path) === "folder"
+      : !isAbsent(stamp) && !isAbsent(today.file(path));
+    if (!isThere) return [];
+    const overwritten = isFolder ? "as left" : verdicts.ofOutput(path, stamp, maker);
+    if (overwritten !== "as left" && outputs.isShared(path)) return [];
+    const isOrphan = overwritten === "as left" && isRemoved(maker.id) && !isInUse(path);
+    const findings = [
+      ...makers.flatMap((one) =>
+        getOrInsert(findingsByMaker, one, () => verdicts.sinceAttempt(one)),
+      ),
+      ...(overwritten === "as left" ? [] : overwritten),
+      ...(isOrphan ? [otherArguments] : []),
+    ];
+    const reason = findings[0]?.reason;
+    const scope = isOrphan ? "any" : overwritten === "as left" ? undefined : "maker";
+    return reason === undefined
+      ? []
+      : { path, stamp: today.file(path), maker: maker.id, scope, reason, findings };
+  });
+}
