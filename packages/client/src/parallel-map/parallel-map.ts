@@ -360,7 +360,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
       definition,
       { thenCommand, coordinator, coordinatorOptions, script },
       this.#earlierRun !== undefined,
-    );
+    ).catch((error: unknown) => Promise.reject(adaptErrorToFrontend(error, mapOptions.advice)));
     this.#resultsContainer = run.resultsContainer;
     return run;
   }

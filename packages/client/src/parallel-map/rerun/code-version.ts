@@ -21,7 +21,7 @@ import { type Code, codeDifferences, unnamedCodeChange } from "./stored-code.js"
 interface CodeRequest {
   readonly code: Code;
   readonly pickled: PickledPair | undefined;
-  /** The Python file whose text is part of the function. */
+  /** The name of the Python file whose text is part of the function. */
   readonly pythonFile: string | undefined;
   readonly files: CodeFiles;
   readonly storedRun: StoredRun;
@@ -53,7 +53,7 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
   const moduleSwitches = pickled ? switchedModules(pickled, files.scripts, move !== undefined) : [];
   const changes = [
     ...(await codeDifferences(code, storedRun, move)).map((text) =>
-      text === unnamedCodeChange && pythonFile ? `${displayPath(pythonFile, cwd)} changed` : text,
+      text === unnamedCodeChange && pythonFile ? `${pythonFile} changed` : text,
     ),
     ...moduleSwitches,
     ...describeEdits(files.scripts),
