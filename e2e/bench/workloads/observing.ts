@@ -51,6 +51,50 @@ async function run(repetition: Repetition, kind: keyof typeof functions, fullCal
   return { ...sample, ...(await timed(repetition, calls, "nothing to do", `${calls} kept`)) };
 }
 
+/** Each returns how many milliseconds its work took. */
+const timedWork = {
+  import: "import sklearn.ensemble",
+  walk: 'names = [name for _, _, names in os.walk("data") for name in names]',
+  "walk with sizes":
+    'size = sum(os.path.getsize(f"{at}/{name}") for at, _, names in os.walk("data") for name in names)',
+};
+
+/** Compares calls, each in a new process, with the same function in a plain interpreter. */
+async function runInside(repetition: Repetition): Promise<Sample> {
+  const { folder, checkout, python } = repetition;
+  const calls = repetition.quick ? 3 : 15;
+  for (let i = 0; i < 10_000; i++) {
+    mkdirSync(join(folder, `data/${i % 100}`), { recursive: true });
+    writeFileSync(join(folder, `data/${i % 100}/${i}.csv`), "1");
+  }
+  const output = (file: string, ...args: string[]) =>
+    repetition.start({ file, args, env: {}, cwd: folder }).succeeded();
+  const acme = (...args: string[]) =>
+    output(process.execPath, join(checkout, "packages/acme/bin/acme.js"), ...args);
+  const sample: Record<string, number> = {};
+  for (const [name, work] of Object.entries(timedWork)) {
+    const lines = [
+      "start = time.perf_counter()",
+      work,
+      "return 1e3 * (time.perf_counter() - start)",
+    ];
+    writeFileSync(
+      join(folder, "work.py"),
+      `import os, time\ndef f(i):\n    ${lines.join("\n    ")}`,
+    );
+    const plain: number[] = [];
+    for (let i = 0; i < calls; i++)
+      plain.push(Number(await output(python, "-c", "import work; print(work.f(0))")));
+    const options = ["--python", python, "--local", "-w", "1", "--calls-per-process", "1"];
+    await acme("map", "work.py#f", "-i", `0:${calls}`, ...options, "-o", name);
+    const rows = (await acme("results", name, "--table", "jsonl")).trim().split("\n");
+    const observed = rows.map((row): number => JSON.parse(row).result_0);
+    sample[`${name}, plain (ms)`] = Math.min(...plain);
+    sample[`${name}, observed (ms)`] = Math.min(...observed);
+  }
+  return sample;
+}
+
 const common = { others: [], environment: "functions" } as const;
 
 export const observing: readonly Workload[] = [
@@ -65,6 +109,15 @@ export const observing: readonly Workload[] = [
     name: "observing-pandas",
     measures: "20 Python calls that read a table, and group, merge and describe it with pandas",
     run: (repetition) => run(repetition, "pandas", 20),
+  },
+  {
+    name: "observing-inside",
+    measures:
+      "the time inside a Python call that imports scikit-learn or walks 10,000 files, " +
+      "and of the same function in a plain interpreter; the quickest of 15",
+    others: [],
+    environment: "scikit-learn",
+    run: runInside,
   },
   ...[10, 30, 100].map(
     (thousands): Workload => ({

@@ -169,9 +169,9 @@ class ParallelMap:
     def plan(self, **options: Any) -> dict[str, Any]:
         """Returns what ``compute(update=True)`` would keep and compute, and why. Changes nothing.
 
-        ``kept``, ``new``, ``unfinished`` and ``removed`` are numbers of calls. ``outdated`` has a
-        ``reason`` and the ``calls`` for each cause. ``warnings``, ``watched`` and ``notWatched``
-        are lists of texts.
+        ``kept``, ``new``, ``unfinished`` and ``removed`` are numbers of calls. ``outdated`` and
+        ``doubtful`` have a ``reason`` and the ``calls`` for each cause. ``warnings``, ``watched``
+        and ``notWatched`` are lists of texts.
         """
         options = self._with(options, "plan()")
         return self._submit("plan", self._calls, options, for_node(options, self._calls))
