@@ -72,7 +72,7 @@ class AcmeBackend(ParallelBackendBase):
         super().__init__(nesting_level=nesting_level)
         refuse_unknown(options, _OPTIONS, "the backend acme")
         if options.get("redo") not in (None, "doubtful"):
-            raise TypeError('the backend acme takes only redo="doubtful": its maps number calls anew')
+            raise TypeError('the backend acme takes only redo="doubtful", and no call numbers')
         for name in filter(lambda one: callable(options.get(one)), PER_CALL):
             raise TypeError(f"{name} is a function: the backend acme takes one value for all calls")
         self._options = dict(checked(options))
