@@ -18,6 +18,9 @@ catalogs:
     '@rgrove/parse-xml':
       specifier: 4.2.3
       version: 4.2.3
+    '@sveltejs/acorn-typescript':
+      specifier: 1.0.13
+      version: 1.0.13
     '@types/node':
       specifier: 20.19.43
       version: 20.19.43
@@ -698,6 +701,9 @@ importers:
       '@acme/runtime':
         specifier: workspace:^
         version: link:../runtime
+      '@sveltejs/acorn-typescript':
+        specifier: 'catalog:'
+        version: 1.0.13(acorn@8.19.2)
       acorn:
         specifier: 'catalog:'
         version: 8.19.2
@@ -1720,6 +1726,11 @@ packages:
 
   '@standard-schema/spec@1.1.0':
     resolution: {integrity: sha512-l2aFy5jALhniG5HgqrD6jXLi/rUWrKvqN/qJx6yoJsgKhblVd+iqqU4RCXavm/jPityDo5TCvKMnpjKnOriy0w==}
+
+  '@sveltejs/acorn-typescript@1.0.13':
+    resolution: {integrity: sha512-wgKggnhZVL9Bfx1OaKKTrYY9BFRk6C8UAkQNUcIv1+llzYrIqy+RZm5HPKzn0NpEBvTVhTqB4kQyllZywsRBRQ==}
+    peerDependencies:
+      acorn: ^8.9.0
 
   '@tybys/wasm-util@0.10.5':
     resolution: {integrity: sha512-dOGOPxlaNV+G046mZzN+9C0dAcQZeSKcXiVaM0TYy/LM4ttTmgSBDxYfovcYI8Em3+eAbiAYpvWLOv8+ZVRJKA==}
@@ -3522,6 +3533,10 @@ snapshots:
   '@sindresorhus/merge-streams@4.0.0': {}
 
   '@standard-schema/spec@1.1.0': {}
+
+  '@sveltejs/acorn-typescript@1.0.13(acorn@8.19.2)':
+    dependencies:
+      acorn: 8.19.2
 
   '@tybys/wasm-util@0.10.5':
     dependencies:

@@ -28,6 +28,7 @@ catalog:
   "@dagrejs/dagre": 3.1.5
   "@observablehq/plot": 0.6.19
   "@rgrove/parse-xml": 4.2.3
+  "@sveltejs/acorn-typescript": 1.0.13
   "@types/node": 20.19.43
   "@types/picomatch": 4.0.3
   "@types/tar-stream": 3.1.5

@@ -124,6 +124,7 @@ function runText(preview: RunPreview, runArgs: string): string {
     ["missing", missing === null ? "?" : String(missing)],
     ...timeRows(run),
     ["size", formatBytes(bytes, "short")],
+    ...earlierVersionRows(run),
     ["container", container ?? "none"],
     ...resultRows(run),
   ];
@@ -157,6 +158,12 @@ const ownerRows = ({ owner }: RunDescription): [string, string][] =>
 
 const earlierCodeRows = ({ ofEarlierCode }: RunDescription): [string, string][] =>
   ofEarlierCode === 0 ? [] : [["", `${ofEarlierCode} by an earlier version of the code`]];
+
+function earlierVersionRows({ earlierVersions }: RunDescription): [string, string][] {
+  const { results, bytes } = earlierVersions;
+  const text = `${formatBytes(bytes, "short")} more in ${pluralize(results, "earlier version")} of results`;
+  return results === 0 ? [] : [["", `${text}, which --tidy deletes`]];
+}
 
 /** Returns the "state" row of an attached run, which explains why calls are missing. */
 const attachedRows = ({ detached, computedBy, missing }: RunDescription): [string, string][] =>

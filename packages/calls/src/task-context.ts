@@ -2,6 +2,7 @@
 // it loads very little; the code that runs a call supplies the context.
 
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
+import type { CodeUse } from "@acme/protocol";
 import type { HeldArrays } from "@acme/python";
 import type { CallUsage } from "@acme/runs";
 import type { Dependency } from "@acme/runs/write";
@@ -144,6 +145,7 @@ export interface ObservedFiles {
     | undefined;
   /** The modules outside installed packages that were imported. Those from stored copies have no hash here. */
   readonly modules: readonly (readonly [path: string, sha256?: string | undefined])[];
+  readonly uses?: readonly CodeUse[] | undefined;
   /** With an import, the version of Python. */
   readonly version?: string | undefined;
   /** True if the call is known not to have changed any file. */

@@ -3,6 +3,7 @@
 // Re-exported from @acme/runtime for backward compatibility.
 export { tsxIn, unknownOption } from "@acme/runtime/text";
 export { checkOptions } from "./check-options.js";
+export type { CodeAspect, CodePart, CodeUse, ModuleName } from "./code-outline.js";
 export {
   AcmeError,
   ArgumentError,

@@ -39,6 +39,8 @@ export interface PickledFunction {
   readonly pinned?: readonly string[] | undefined;
   /** Installed modules that an idle Python process may import in advance, before it receives the function. */
   readonly packages?: readonly string[] | undefined;
+  /** The variables and attributes that the function's code names. Absent up to version 0.5.0. */
+  readonly names?: readonly string[] | undefined;
   /** Strings in the function's code that look like names of environment variables. */
   readonly variableNames?: readonly string[] | undefined;
   /** The kernel's warning filters, as `warned.py` writes them. They decide which warnings calls show. */

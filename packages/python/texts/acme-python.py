@@ -10,6 +10,7 @@ ROLES = {
     "calls": ["serve"],
     "check": ["check"],
     "dask-graphs": ["helper", "materialize", "hollow", "user_code"],
+    "outline": ["outline"],
     "scheduler-functions": ["functions"],
 }
 

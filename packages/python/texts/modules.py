@@ -57,7 +57,7 @@ class StoredModules:
 
         def find_code(loading: Any, name: str) -> tuple[Any, bool]:
             path = os.fspath(loading.path)
-            stored = self._stored_path(path)
+            stored = self.stored_path(path)
             if stored is not None:
                 note("module", stored, "")
                 return _compiled(self.texts[stored], path), True
@@ -70,13 +70,13 @@ class StoredModules:
             return loading.source_to_code(data, loading.path), True
 
         def get_source(loading: Any, name: str) -> Any:
-            stored = self._stored_path(os.fspath(loading.path))
+            stored = self.stored_path(os.fspath(loading.path))
             return source_of_file(loading, name) if stored is None else self.texts[stored]
 
         kind.get_code, kind.get_source = get_code, get_source
         sys.meta_path.insert(0, self)
 
-    def _stored_path(self, path: str) -> str | None:
+    def stored_path(self, path: str) -> str | None:
         if path in self.texts:
             return path
         is_candidate = _last_name(path) in self._last_names
@@ -99,7 +99,7 @@ class StoredModules:
         for folder in sys.path if path is None else path:
             for file in (os.path.join(last, "__init__.py"), f"{last}.py"):
                 place = os.path.abspath(os.path.join(folder, file))
-                if self._stored_path(place) is not None:
+                if self.stored_path(place) is not None:
                     return self._spec(name, place)
         return spec
 
@@ -108,7 +108,7 @@ class StoredModules:
         if os.path.basename(path) == "__init__.py":
             spec.submodule_search_locations = [os.path.dirname(path)]
         # A folder without __init__.py is a namespace package.
-        if self._stored_path(path) is not None or os.path.exists(path):
+        if self.stored_path(path) is not None or os.path.exists(path):
             spec.loader = importlib.machinery.SourceFileLoader(name, path)
             spec.origin = path
             spec.has_location = True

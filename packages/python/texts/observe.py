@@ -19,7 +19,7 @@ import weakref
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from . import environment, lookups, native, openers, records, search_path, versions
+from . import code_use, environment, lookups, native, openers, records, search_path, versions
 from .places import Places
 from .records import Record
 
@@ -46,6 +46,7 @@ class Observer:
         self.is_child = False
         self.caches = Caches(places)
         self.variables = environment.VariableReads(places, self.note)
+        self.code_uses = code_use.CodeUses(self.note, lambda: self.is_child)
         #: The modules that the interpreter's .pth files and acme have imported at the start.
         self.startup_modules = set(sys.modules)
         self._journal_inode = os.fstat(journal).st_ino
@@ -61,6 +62,7 @@ class Observer:
         hooks.watch_globs()
         self.variables.install()
         self.caches.install()
+        self.code_uses.install()
         os.register_at_fork(after_in_child=lambda: setattr(self, "is_child", True))
 
     def opening(
@@ -145,7 +147,7 @@ class Observer:
             self._seen.add(event)
         if self.is_child:
             self._write(event)
-        elif len(self.events) < EVENTS_MAX or head == MODULE:
+        elif len(self.events) < EVENTS_MAX or head in (MODULE, code_use.USE):
             self.events.append(event)
         else:
             self._seen.discard(event)
@@ -252,7 +254,9 @@ class Reports:
         #: The hash of each imported module of the user's by path, or None if it was stored.
         self.modules: dict[str, str | None] = {}
         self._counters = _open_counters()
+        self._uses: set[tuple[str, ...]] = set()
         observer.variables.begin_map()
+        observer.code_uses.begin_map()
         self.begin()
 
     def begin(self) -> None:
@@ -263,6 +267,7 @@ class Reports:
     def take(self, has_result: bool) -> dict[str, Any]:
         """Returns the report of the activity since the last one, omitting what is empty."""
         self._observer.variables.end_call()
+        self._observer.code_uses.poll()
         events = self._observer.take() + self._imports.scan()
         report: dict[str, Any] = {}
         if events and (modules := self._new_modules(events)):
@@ -270,6 +275,8 @@ class Reports:
         # The library's records are taken last, or the next call would get those of the steps above.
         if text := self._library.take():
             self._observer.caches.note_unplaced(lambda: self._unplaced_reads(text, events))
+        if (text or events) and (uses := self._new_uses(text, events)):
+            report["uses"] = uses
         own = events and records.joined(one for one in events if one[0][0].isupper())
         if text or own or self._is_first:
             times = {"startMs": _ms(self._start_ns), "endMs": _ms(time.time_ns())}
@@ -294,6 +301,16 @@ class Reports:
                 if not sha256 or os.path.exists(path):
                     modules.append([path, sha256] if sha256 else [path])
         return modules
+
+    def _new_uses(self, text: str, events: list[Record]) -> list[tuple[str, ...]]:
+        uses = {(path, *use.split(" ")) for head, path, use in events if head == code_use.USE}
+        paths = {*self.modules, *self._stored.texts}
+        loads = [path for head, path, sha256 in events if head == MODULE and sha256]
+        read = paths.intersection(path for head, path, _ in events if head == OPENED)
+        read |= code_use.modules_read(text, paths, loads)
+        new = uses.union((path, "text", "") for path in read) - self._uses
+        self._uses |= new
+        return sorted(new)
 
     def _unplaced_reads(self, text: str, events: list[Record]) -> list[str]:
         """Returns the files that the library has seen being read, but Python's wrappers not."""

@@ -13,6 +13,7 @@ import multiprocessing.process
 import multiprocessing.reduction
 import os
 import sys
+import types
 from collections.abc import Callable
 from typing import Any
 
@@ -86,6 +87,13 @@ def _install(stored: Any, project: list[str], journal: int, has_library: bool) -
     observer = observe.Observer(places, journal, has_library)
     observer.install()
     stored.install(places, observer.note)
+
+    def watch(_name: str, code: types.CodeType, is_users: bool) -> None:
+        if is_users:
+            path = stored.stored_path(code.co_filename) or places.absolute(code.co_filename)
+            observer.code_uses.add_module(path, code)
+
+    stored.listeners.append(watch)
     return observer
 
 

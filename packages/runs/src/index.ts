@@ -16,6 +16,7 @@ export { type ContainerContent, EarlyGroups } from "./container/container-result
 export { EarlyFields } from "./container/field-collector.js";
 export { refersToFiles } from "./container/held-results.js";
 export { readFields } from "./container/object-files.js";
+export { hasSameMeaning, type ModuleOutline } from "./core/code-meaning.js";
 export {
   type Acceptance,
   type Dependency,
@@ -55,6 +56,7 @@ export type {
   /** @deprecated Use `ResultInfo`. */
   ResultInfo as ResultFacts,
 } from "./core/plan-types.js";
+export { computedUnder } from "./core/restorable.js";
 export { closeSnapshot, type Listing, snapshotBefore, snapshotOf } from "./core/snapshots.js";
 export {
   NoResultError,
@@ -107,6 +109,7 @@ export {
 export { jsonText } from "./inputs/json-text.js";
 export { pythonText, pythonValueText } from "./inputs/python-text.js";
 export { packLimits, recordLimits, rerunLimits, resultLimits } from "./limits.js";
+export type { CodeRecord } from "./records/code-records.js";
 export { FileRecord, type WatchedFiles } from "./records/file-record.js";
 export {
   findRun,
@@ -201,7 +204,7 @@ export {
   recordColumns,
   refOf,
 } from "./records/stored-inputs.js";
-export { readSource, type Source, storedSource } from "./records/stored-sources.js";
+export { readSource, type Source, storedSource, storeSources } from "./records/stored-sources.js";
 export { type CallUsage, type MeasuredCall, UsageColumns } from "./records/usage-columns.js";
 export { CallKills } from "./state/call-kills.js";
 export { FileSurvey, type HashFiles } from "./state/file-survey.js";
@@ -230,6 +233,8 @@ export {
   tidyRun,
   withOwnership,
 } from "./upkeep/maintenance.js";
+export { deleteReplaced, ensureRoomForRecords, lacksRoom } from "./upkeep/make-room.js";
+export { restoredResult, restoreResults } from "./upkeep/restore-results.js";
 export { onlyInContainer, secureResults } from "./upkeep/secure-results.js";
 export { promote } from "./upkeep/staged-results.js";
 export { type VerifyProblem, type VerifyReport, verify } from "./upkeep/verify.js";

@@ -186,3 +186,16 @@ export const recordLimits = Object.freeze({
   /** @deprecated Use `folderCheckMs`. */
   lookMs: 500,
 });
+
+/** For the results that updates have replaced, which are kept in case an edit is undone. */
+export const replacedLimits = Object.freeze({
+  /** How many are kept for each call. */
+  versions: 2,
+  /** Their share of the disk's free bytes and files. */
+  freeShare: 0.25,
+  /** A smaller file still takes a block. */
+  leastBytes: 4096,
+  /** They are deleted if a run cannot write this much in this many files, as its records need. */
+  probeBytes: 2 ** 19,
+  probeFiles: 8,
+});

@@ -26,6 +26,7 @@ export {
   task,
   withFirstArgument,
 } from "./functions/function-options.js";
+export { entryParts, withoutModules } from "./functions/function-outline.js";
 export {
   explainFunction,
   type FunctionPart,
@@ -44,6 +45,7 @@ export {
   withCurrentModules,
 } from "./functions/stored-code.js";
 export type { EncodeOptions } from "./functions/write-functions.js";
+export { moduleNameOf, outlineModule } from "./inspect/outline.js";
 export { defaultedParameter, type Parameter, parametersOf } from "./inspect/parameters.js";
 export { serializeLimits } from "./limits.js";
 export {

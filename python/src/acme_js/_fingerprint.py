@@ -134,6 +134,12 @@ class Fingerprints:
             self._definitions[id(value)] = Fingerprint(digest, walk.marks, extended)
         return self._definitions[id(value)]
 
+    def names(self) -> list[str]:
+        """Returns the names by which the map's code and arguments may reach the user's modules."""
+        imported = (getattr(one, "__name__", "") for one in self.imported.values())
+        names = {part for one in (*imported, *self.modules) for part in str(one).split(".")}
+        return sorted(names | self.mentioned | self.called_in_texts)
+
     def packages(self, initializer: Any) -> list[str]:
         """Returns the installed modules that a spare process may import ahead of this map.
 

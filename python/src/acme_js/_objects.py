@@ -56,6 +56,7 @@ class PickledMap:
             "modules": found.users_modules.files,
             "pinned": list(found.users_modules.pinned),
             "packages": found.packages(initializer[0]),
+            "names": found.names(),
             "variableNames": sorted(found.variable_names),
             "folder": "",
             "files": [],

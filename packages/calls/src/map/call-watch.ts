@@ -181,7 +181,8 @@ export class CallWatch implements CallFiles {
     const process = getOrInsert(pythonProcesses, python, () => new ProcessWatch(session.rules.cwd));
     process.project = files.records.project ?? process.project;
     const records = { ...files.records, project: process.project };
-    if (files.isImport) process.modules.clear();
+    if (files.isImport) process.forgetModules();
+    process.addUses(files.uses ?? []);
     if (files.version !== undefined) process.versions.splice(0, 1, `Python ${files.version}`);
     for (const [path, sha256] of files.modules) {
       if (sha256 === undefined || session.userFilesFor(records).has(path))
@@ -316,6 +317,7 @@ export class CallWatch implements CallFiles {
       ...(lists ?? { used: used.slice(0, session.rules.entriesPerCall) }),
       ...process?.takePersistent(session),
       outputs: lists === undefined ? outputs.slice(0, session.rules.entriesPerCall) : outputs,
+      uses: process?.takeUses(session) ?? [],
       versions: state === "succeeded" ? (process?.versions.splice(0) ?? []) : [],
       ...{ common, gaps, stale: stale.map(({ path }) => path) },
     });

@@ -1,6 +1,8 @@
 // Holds what a Python process or a JavaScript executor carries from call to call: what its imports and earlier
 // calls have used, and what was not observed in it.
+
 import { randomUUID } from "node:crypto";
+import type { CodeUse } from "@acme/protocol";
 import {
   type Dependency,
   type ObservationGap,
@@ -33,6 +35,7 @@ export class ProcessWatch {
   /** The user's modules: Python's with their hashes unless they are stored, and those of JavaScript. */
   readonly modules = new Map<string, string | undefined>();
   readonly #loadedModules: Dependency[] = [];
+  #uses: CodeUse[] = [];
   readonly #common = {
     variables: new Set<string>(),
     software: new Set<string>(),
@@ -73,6 +76,21 @@ export class ProcessWatch {
   addModule(path: string, sha256: string | undefined): void {
     this.modules.set(path, sha256);
     this.#version += 1;
+  }
+
+  /** A process imports the modules anew for each map. */
+  forgetModules(): void {
+    this.modules.clear();
+    this.#uses = [];
+  }
+
+  addUses(uses: readonly CodeUse[]): void {
+    for (const use of uses) this.#uses.push(use);
+  }
+
+  /** Returns the uses of code that the session's thread has not recorded yet. */
+  takeUses(session: SessionWatch): CodeUse[] {
+    return this.#uses.splice(0).filter((use) => session.isNewUse(use));
   }
 
   /** Returns the entries for all calls of a session that its thread has not recorded yet. */

@@ -1,8 +1,10 @@
 // Holds what one worker thread knows of one session's observations, and writes their lines. What many calls
 // have in common is written once. The lines reach the disk before the results do.
+
 import { hash, randomUUID } from "node:crypto";
 import { readFileSync, realpathSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import type { CodeUse } from "@acme/protocol";
 import {
   type AttemptLine,
   appendObserved,
@@ -153,6 +155,10 @@ export class SessionWatch {
     const hashFile = () =>
       isUntouched(entry[2], stampOf(path)) ? hash("sha256", readFileSync(path)) : "edited";
     return this.newModuleEntry(path, this.rules.sources.get(path) ?? orElse(hashFile, "edited"));
+  }
+
+  isNewUse(use: CodeUse): boolean {
+    return this.#isNew("use", use.join(" "));
   }
 
   #isNew(kind: string, name: string): boolean {

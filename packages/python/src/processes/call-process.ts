@@ -1,6 +1,8 @@
 // Controls a Python process (serve.py) that imports one function and executes its calls. The process
 // receives calls in batches, runs them in order, and answers each as soon as it ends.
+
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import type { CodeUse } from "@acme/protocol";
 import { Serialized } from "@acme/protocol";
 import { PythonCrashError } from "../errors.js";
 import { pythonLimits } from "../limits.js";
@@ -68,6 +70,8 @@ export interface ProcessFiles {
   }[];
   /** The newly loaded modules of the user's. Those that were not stored have a hash. */
   readonly modules?: readonly (readonly [path: string, sha256?: string])[];
+  /** What it has newly done with the code of those modules. */
+  readonly uses?: readonly CodeUse[];
   /** The newly imported packages whose versions differ from those that a notebook's kernel has loaded. */
   readonly mismatches?: readonly Readonly<Record<"name" | "inCall" | "inKernel", string>>[];
   /** Whether the request failed without writing anything except printed output. */

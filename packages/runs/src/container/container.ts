@@ -83,22 +83,29 @@ async function replaceContainer(content: ContainerContent, form: ContainerForm):
 
 export type LinkReason = "asked" | "disk-full" | "too-large";
 
+interface EndOptions {
+  /** Whether to copy the results however large they are. */
+  readonly holds?: boolean;
+  /** Makes room and writes again, if the disk is full and it can. */
+  readonly withRoom?: (write: () => Promise<boolean>) => Promise<boolean>;
+}
+
 /**
  * Replaces the container at the end of a run.
  *
- * @param options - set `holds` to copy the results however large they are
  * @returns whether it holds every call's result, and the reason if it has only links
  */
 export async function endContainer(
   content: ContainerContent,
-  { holds = content.kind === "single" }: { readonly holds?: boolean } = {},
+  { holds = content.kind === "single", withRoom = (write) => write() }: EndOptions = {},
 ): Promise<{ readonly isWhole: boolean; readonly linkedBecause?: LinkReason }> {
+  const copy = () => withRoom(() => copyResults(content));
   // Always copy packed results. They share files, and HDF5 cannot link to a part of a file.
-  if (content.kind === "packed") return { isWhole: await copyResults(content) };
+  if (content.kind === "packed") return { isWhole: await copy() };
   let linkedBecause: LinkReason = content.isLinked ? "asked" : "too-large";
   if (holds || (!content.isLinked && shouldCopyResults(content))) {
     try {
-      return { isWhole: await copyResults(content) };
+      return { isWhole: await copy() };
     } catch (error) {
       // If the disk is full, fall back to links, which need almost no space.
       if (!isDiskFull(error) || content.kind === "single") throw error;

@@ -139,6 +139,8 @@ export interface RevisionRecord {
   readonly revision: number;
   /** The variables that scripts name, and the interpreter. */
   readonly settings: readonly ValueDependency[];
+  /** Its PATH, unless the calls set their own, and when it was planned. */
+  readonly searched?: { readonly path: string; readonly atMs: number } | undefined;
   /** Why none of these calls is fully observed, if so. */
   readonly gap?: string | undefined;
   readonly snapshot?: Snapshot | undefined;

@@ -3,6 +3,7 @@
 //
 // The lines of one process are in order, but those of different workers are not. So attempts are linked only
 // when they are looked up, and the last state of an output goes by the lines' times.
+import type { CodeUse } from "@acme/protocol";
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import { type Dependency, isRead } from "./dependency.js";
 import type { FileStamp } from "./file-versions.js";
@@ -46,6 +47,7 @@ export class Observations {
   readonly attempts = new Map<number, Attempt[]>();
   /** By revision: what counts for all its calls. */
   readonly common = new Map<number, Dependency[]>();
+  readonly uses = new Map<number, CodeUse[]>();
   readonly outputs = new Map<string, OutputHistory>();
   /** Files that some attempt has read. */
   readonly opened = new Set<string>();
@@ -83,6 +85,7 @@ export class Observations {
       if (!this.#commonKeys.has(key)) addTo(this.common, revision, entry);
       this.#commonKeys.add(key);
     }
+    for (const use of line.uses ?? none) addTo(this.uses, revision, use);
     const attempt: Attempt = {
       id,
       revision,
@@ -158,10 +161,17 @@ export class Observations {
     return new Set([...lists].flat().flatMap(([, path]) => (this.outputs.has(path) ? path : [])));
   }
 
+  /** The modules that the calls of a revision have imported, with their hashes. */
+  modulesOf(revision: number): (readonly [path: string, sha256: string])[] {
+    return (this.common.get(revision) ?? none).flatMap(([kind, path, state]) =>
+      kind === "module" ? [[path, state] as const] : [],
+    );
+  }
+
   /** The modules that any call has imported. */
   modulePaths(): Set<string> {
-    const entries = [...this.common.values()].flat();
-    return new Set(entries.flatMap(([kind, path]) => (kind === "module" ? path : [])));
+    const modules = [...this.common.keys()].flatMap((revision) => this.modulesOf(revision));
+    return new Set(modules.map(([path]) => path));
   }
 
   /** The outputs of calls that were not observed, which the run's owner has found. */

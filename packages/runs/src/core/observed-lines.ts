@@ -1,4 +1,5 @@
 // The types of the observations that workers record, as one line of JSON each, before they publish results.
+import type { CodeUse } from "@acme/protocol";
 import type { Dependency } from "./dependency.js";
 import type { FileStamp } from "./file-versions.js";
 
@@ -50,6 +51,8 @@ export interface AttemptLine extends CallRef {
   readonly persistent?: readonly Dependency[];
   /** What counts for all calls of the revision: modules, variables and installed software. */
   readonly common?: readonly Dependency[];
+  /** Which code of Python modules has run or was read. That too counts for all calls of the revision. */
+  readonly uses?: readonly CodeUse[];
   /** Versions that only the report shows, as in `Python 3.12.1`. */
   readonly versions?: readonly string[];
   readonly outputs?: readonly Output[];

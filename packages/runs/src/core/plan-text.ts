@@ -8,11 +8,13 @@ export const countCalls = (reasons: CallsByReason): number =>
   new Set([...reasons.values()].flat()).size;
 
 /** Summarizes a plan, as in `200 kept, 40 new, 1 outdated (data/sub-07.nii changed)`. */
-export function planText({ kept, added, unfinished, removed, outdated, doubtful }: Plan): string {
+export function planText(plan: Plan): string {
+  const { kept, restored, added, unfinished, removed, outdated, doubtful } = plan;
+  const ofEarlier = restored.size === 0 ? "" : ` (${restored.size} restored)`;
   const describe = (reasons: CallsByReason, state: string) =>
     `${countCalls(reasons)} ${state}${reasons.size === 0 ? "" : ` (${firstOf([...reasons.keys()], "; ")})`}`;
   return [
-    `${kept - countCalls(doubtful)} kept, ${added} new, ${describe(outdated, "outdated")}`,
+    `${kept - countCalls(doubtful)} kept${ofEarlier}, ${added} new, ${describe(outdated, "outdated")}`,
     ...(doubtful.size === 0 ? [] : [describe(doubtful, "doubtful")]),
     ...(unfinished === 0 ? [] : [`${unfinished} unfinished`]),
     ...(removed === 0 ? [] : [`${removed} removed (results stay until tidy)`]),

@@ -15,8 +15,10 @@ import type { Listing } from "./snapshots.js";
 
 /** The newest complete result of a call, whether or not it is still valid. */
 export interface ResultInfo {
-  /** The revision under which the result was computed. */
+  /** The revision under which the result was computed, or restored. */
   readonly revision: number;
+  /** For a restored result, the revisions under which it was computed and first replaced. */
+  readonly origin?: readonly [computed: number, replaced: number] | undefined;
   readonly codeHash: string;
   /** When its call ended. */
   readonly endedMs: number;
@@ -30,6 +32,10 @@ export interface Evidence {
   readonly acceptances: readonly Acceptance[];
   /** The `code_hash` of a revision's calls. */
   codeAt(revision: number): string | undefined;
+  /** Whether two versions of the code differ only in what cannot matter to the calls of a revision. */
+  areEditsHarmless(from: string, to: string, revision: number): boolean;
+  /** Whether this machine found today's program of a name then too. The nodes may not see that one. */
+  isProgramAsPlanned(name: string, revision: number): boolean;
   /** The last revision that an earlier release planned, or -1. */
   readonly earlierUntil: number;
   /** Whether that release knew all files that a result's call read. */
@@ -58,6 +64,8 @@ export interface CurrentState {
   readonly accepted: Pick<CallList, "pending" | "forced">;
   /** Results by call number, including those of removed calls. */
   readonly results: ReadonlyMap<number, ResultInfo>;
+  /** The earlier versions of results that are still there, the newest first. */
+  readonly replaced: ReadonlyMap<number, readonly ResultInfo[]>;
   readonly evidence: Evidence;
   /** True if no file versions were recorded yet. Existing results are then assumed to match the current files. */
   readonly hasNoFileTable: boolean;
@@ -106,6 +114,8 @@ export type CallsByReason = Map<string, number[]>;
 export interface Plan {
   /** How many calls keep their results. */
   readonly kept: number;
+  /** Those of them whose result is an earlier version, or one that an unfinished call was to replace. */
+  readonly restored: ReadonlyMap<number, ResultInfo>;
   /** How many calls are new to the run. */
   readonly added: number;
   /** How many existing calls failed, never finished, or were restarted. */
@@ -131,7 +141,7 @@ export interface Plan {
   readonly accepted: CallsByReason;
   /** The revisions under which the kept results were computed. */
   readonly keptRevisions: ReadonlySet<number>;
-  /** The numbers of the calls to compute. This and `forced` are stored when the plan is accepted. */
+  /** The numbers of the calls to compute. With the restored ones, this and `forced` are stored with the plan. */
   readonly pending: readonly number[];
   readonly forced: readonly (readonly [id: number, revision: number])[];
   /** The files whose current versions are recorded with this plan. */

@@ -5,8 +5,9 @@
 // - Every call of the map is either kept or pending.
 // - A result is valid if its call is not pending, or if it was computed under the accepted revision.
 // - A plan that changes the validity of any result needs a new revision.
-// - Each plan compares dependencies afresh, so undoing an edit makes an old result valid again. The
-//   exceptions are calls that have been restarted since, and forced calls, as after `redo`.
+// - Each plan compares dependencies afresh, so undoing an edit makes an old result valid again. If its call has
+//   been restarted since, the result is restored as one of the new revision, provided that its output files
+//   are intact. What is older than a `redo` never returns.
 // - Without `update`, a change does not invalidate a result. An outdated or doubtful result that would be
 //   kept stops the command instead, unless the user accepts the change.
 //
@@ -22,6 +23,7 @@ import { hasSameContent, isAbsent } from "./file-versions.js";
 import { taskIdAt } from "./match-calls.js";
 import type { StaleOutput } from "./observed-lines.js";
 import type { CallsByReason, CurrentState, DesiredState, Plan, ResultInfo } from "./plan-types.js";
+import { computedUnder, inPlace, isRestorable, subjectOf } from "./restorable.js";
 import { RunOutputs } from "./run-outputs.js";
 import { findStaleOutputs } from "./stale-outputs.js";
 import { type Finding, type Subject, Verdicts } from "./verdicts.js";
@@ -82,6 +84,7 @@ class Planner {
   readonly #accepted = new AcceptedChanges();
   readonly #acceptedUntilUpdate = new AcceptedChanges();
   readonly #pending: number[] = [];
+  readonly #restored = new Map<number, ResultInfo>();
   readonly #unchecked: number[] = [];
   readonly #stuck = new Set<StaleOutput>();
   readonly #gaps = new Set<string>();
@@ -127,7 +130,7 @@ class Planner {
 
   plan(): Plan {
     const { calls, count, code, groupsAt } = this.#desired;
-    const { results, revision } = this.#current;
+    const { revision } = this.#current;
     for (const [id, at] of this.#positions) {
       const isKept = this.#keepsResult(id);
       if (!isKept && count !== undefined) this.#pending.push(id);
@@ -147,6 +150,7 @@ class Planner {
     return {
       ...this.#reasons,
       kept: (count ?? 0) - this.#pending.length,
+      restored: this.#restored,
       added: calls.added.size,
       unfinished: this.#unfinishedCount,
       removed: calls.dropped.length,
@@ -160,7 +164,7 @@ class Planner {
       ],
       keptRevisions: this.#keptRevisions,
       pending: this.#pending,
-      forced: [...this.#forced].filter(([id, from]) => (results.get(id)?.revision ?? -1) < from),
+      forced: [...this.#forced].filter(([id, from]) => this.#hasVersionBefore(id, from)),
       newVersions,
       isRevised: this.#changesResults || hasOtherFiles || hasOtherSettings,
     };
@@ -177,21 +181,24 @@ class Planner {
     const result = this.#current.results.get(id);
     const wasValid = result !== undefined && countsUnder(this.#lastPlan, id, result.revision);
     if (!result || this.#current.evidence.observations.hasRestarted(id, result.revision)) {
-      if (!calls.added.has(id)) this.#unfinishedCount += 1;
       // Force the call even without a result, because a worker presumed lost may still deliver an old one.
       if (redo.has(id)) this.#force(id);
+      if (this.#restores(id, result)) return true;
+      if (!calls.added.has(id)) this.#unfinishedCount += 1;
       if (wasValid) this.#changesResults = true;
       return false;
     }
     // For a removed call, older releases of acme recorded only the last revision that included it.
-    const revision = Math.min(result.revision, calls.returned.get(id) ?? Infinity);
-    const subject = { id, revision, codeHash: result.codeHash, endedMs: result.endedMs };
+    const revision = Math.min(computedUnder(result), calls.returned.get(id) ?? Infinity);
+    const subject = { ...subjectOf(id, result), revision };
     const findings = this.#verdicts.of(subject);
     // Nothing is lost by computing a call whose result nobody sees.
     const isUndecided = wasValid && !calls.returned.has(id);
     const isUnchecked = this.#desired.redoesDoubtful && this.#verdicts.isUnchecked(subject);
+    const forcedReason = this.#forcedReason(subject, result, findings);
+    if (findings.length > 0 && this.#restores(id)) return true;
     const reason =
-      this.#forcedReason(subject, result, findings) ??
+      forcedReason ??
       this.#reasonToCompute(findings, isUndecided) ??
       (isUnchecked ? "too many files to check" : undefined);
     if (wasValid !== (reason === undefined)) this.#changesResults = true;
@@ -200,13 +207,44 @@ class Planner {
     return reason === undefined;
   }
 
+  /**
+   * Looks for an earlier version that is current again.
+   *
+   * @param restarted - the call's newest result, if a later attempt may have overwritten its outputs
+   */
+  #restores(id: number, restarted?: ResultInfo): boolean {
+    const { evidence, replaced, revision } = this.#current;
+    if (this.#desired.isReview || this.#desired.count === undefined) return false;
+    const versions = [
+      ...(restarted ? [inPlace(restarted, revision + 1)] : []),
+      ...(replaced.get(id) ?? []),
+    ];
+    const run = { evidence, outputs: this.#outputs, verdicts: this.#verdicts };
+    const version = versions.find(
+      (one) =>
+        computedUnder(one) >= (this.#forced.get(id) ?? 0) && isRestorable(subjectOf(id, one), run),
+    );
+    if (version === undefined) return false;
+    this.#restored.set(id, version);
+    this.#changesResults = true;
+    this.#keep(subjectOf(id, version), []);
+    return true;
+  }
+
+  /** Whether a call has no result yet, or any version from before this revision. */
+  #hasVersionBefore(id: number, revision: number): boolean {
+    const { results, replaced } = this.#current;
+    const versions = [results.get(id), ...(replaced.get(id) ?? [])];
+    return versions.some((one) => one === undefined || computedUnder(one) < revision);
+  }
+
   /** Returns a reason to compute a call that remains even if edits are undone. */
   #forcedReason({ id, revision }: Subject, result: ResultInfo, findings: readonly Finding[]) {
     const { redo, calls, shown } = this.#desired;
-    if (!redo.has(id) && result.revision < (this.#forced.get(id) ?? 0)) return "asked for";
+    if (!redo.has(id) && computedUnder(result) < (this.#forced.get(id) ?? 0)) return "asked for";
     const overwritten = calls.returned.has(id) ? this.#overwrittenOutput(id, revision) : undefined;
     // If the journal overstates the result's revision, later plans could not detect a change.
-    const hiddenChange = revision < result.revision ? findings[0]?.reason : undefined;
+    const hiddenChange = revision < computedUnder(result) ? findings[0]?.reason : undefined;
     const reason = redo.has(id)
       ? "asked for"
       : overwritten

@@ -5,13 +5,10 @@
 // - the files that its arguments, `needs` and its script name, unless it has read another version of them;
 // - the code, variables and software of its revision, and the snapshot if it was not fully observed;
 // - all of this for each attempt whose output it has read, or has found and left as it was.
-//
-// Lists that calls share are compared once. An entry has not changed if today's state is the one that the call
-// saw, or one that the user has accepted for it.
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import { type CallFacts, type Change, fileChange, namedChange, observedChange } from "./changes.js";
+import { acceptedStates, Comparer, type Holder, type Viewpoint } from "./comparer.js";
 import {
-  type Acceptance,
   type Dependency,
   type FileGroup,
   isRead,
@@ -19,7 +16,7 @@ import {
   type RevisionRecord,
   type Today,
 } from "./dependency.js";
-import { type Difference, difference, isSameFile, type Recorder } from "./difference.js";
+import { type Difference, difference, isSameFile } from "./difference.js";
 import { folderOf } from "./file-names.js";
 import { absentFile, type FileStamp, isAbsent, unknownFile } from "./file-versions.js";
 import type { Attempt } from "./observations.js";
@@ -37,9 +34,7 @@ export interface Finding extends Change {
 }
 
 /** A result, or an attempt that a result builds on. */
-export interface Subject {
-  readonly id: number;
-  readonly revision: number;
+export interface Subject extends Holder {
   readonly codeHash: string | undefined;
   readonly endedMs: number;
 }
@@ -61,15 +56,8 @@ interface MapFacts {
   readonly shown: (path: string) => string;
 }
 
-type Accepted = Acceptance & {
-  readonly ids: ReadonlySet<number> | undefined;
-  readonly byKey: ReadonlyMap<string, Dependency>;
-};
-
 /** The state of judging one subject. */
-interface Inquiry extends CallFacts {
-  readonly recorder: Recorder;
-  readonly accepted: readonly Accepted[];
+interface Inquiry extends CallFacts, Viewpoint {
   readonly findings: Finding[];
   /** Whether the call has recorded the version of a file that it got. */
   hasOwnVersion(path: string): boolean;
@@ -82,9 +70,7 @@ export class Verdicts {
   readonly #map: MapFacts;
   readonly #surroundings;
   readonly #run;
-  readonly #accepted: readonly Accepted[];
-  /** The differences of each shared list, by revision and by the acceptances that apply. */
-  readonly #differences = new Map<object, Map<string, readonly Difference[]>>();
+  readonly #comparer: Comparer;
   readonly #lists = new Map<string, readonly Dependency[]>();
   readonly #outputsRead = new Map<readonly Dependency[], readonly Dependency[]>();
 
@@ -98,19 +84,14 @@ export class Verdicts {
     this.#surroundings = { today: { ...today, value }, outputs, activeUntilMs, isIgnored };
     const shadowed = shadowFinder(evidence);
     this.#run = { outputs, opened: observations.opened, shown, shadowed };
-    this.#accepted = acceptances
-      .filter(({ untilUpdate }) => !(untilUpdate && updates))
-      .map((one) => ({
-        ...one,
-        ids: one.calls && new Set(one.calls),
-        byKey: new Map(one.states.map((entry) => [keyOf(entry), entry])),
-      }));
+    const accepted = acceptances.filter(({ untilUpdate }) => !(untilUpdate && updates));
+    this.#comparer = new Comparer(this.#surroundings, accepted, map.unchanged);
   }
 
   /** Returns the changes that concern a result: for each list of its dependencies, the first of each verdict. */
   of(result: Subject): readonly Finding[] {
     const attempts = this.#evidence.observations.of(result.id, result.revision);
-    return this.#withSources(result, attempts, result.id);
+    return this.#withSources(result, attempts);
   }
 
   /** Why a result is not fully observed. Empty if it is. */
@@ -136,35 +117,31 @@ export class Verdicts {
 
   /** The changes since an attempt, which its outputs therefore lack. */
   sinceAttempt(maker: Attempt): readonly Finding[] {
-    return this.#withSources(this.#subjectOf(maker), [maker], maker.id, true);
+    return this.#withSources(this.#subjectOf(maker), [maker], true);
+  }
+
+  isAsToday(path: string, stamp: FileStamp): boolean {
+    return isSameFile(path, stamp, this.#surroundings);
   }
 
   /** Whether an output is as the run left it, and otherwise the change, unless the user has accepted it. */
   ofOutput(path: string, stamp: FileStamp, maker: Attempt): readonly Finding[] | "as left" {
-    if (isSameFile(path, stamp, this.#surroundings)) return "as left";
-    const inquiry = { recorder: maker, accepted: this.#acceptedFor(maker.id, maker.revision) };
-    const differences = this.#compare([["output", path, stamp]], inquiry);
+    if (this.isAsToday(path, stamp)) return "as left";
+    const inquiry = { recorder: maker, accepted: this.#comparer.acceptedFor(maker) };
+    const differences = this.#comparer.compare([["output", path, stamp]], inquiry);
     const reason = `${this.#map.shown(path)} was overwritten`;
     return differences.length === 0
       ? []
       : [{ verdict: "doubtful", reason, of: "data", differences }];
   }
 
-  #acceptedFor(id: number, revision: number): readonly Accepted[] {
-    return this.#accepted.filter((one) => revision <= one.revision && (one.ids?.has(id) ?? true));
-  }
-
   #subjectOf({ id, revision, endedMs }: Attempt): Subject {
     return { id, revision, endedMs, codeHash: this.#evidence.codeAt(revision) };
   }
 
-  /** @param acceptedFor - the call whose acceptances apply, also to the attempts that it builds on */
-  #withSources(
-    subject: Subject,
-    attempts: readonly Attempt[],
-    acceptedFor: number,
-    isSource = false,
-  ) {
+  /** The subject's acceptances also apply to the attempts that it builds on. */
+  #withSources(subject: Subject, attempts: readonly Attempt[], isSource = false) {
+    const acceptedFor = subject;
     const findings = this.#judge(subject, attempts, { acceptedFor, isSource });
     if (attempts.length === 0 || this.#evidence.observations.outputs.size === 0) return findings;
     const visited = new Set(attempts);
@@ -194,7 +171,7 @@ export class Verdicts {
   #judge(
     subject: Subject,
     attempts: readonly Attempt[],
-    { acceptedFor, isSource }: { readonly acceptedFor: number; readonly isSource: boolean },
+    { acceptedFor, isSource }: { readonly acceptedFor: Subject; readonly isSource: boolean },
   ): Finding[] {
     const { id, revision } = subject;
     const isEarlier = revision <= this.#evidence.earlierUntil;
@@ -207,7 +184,7 @@ export class Verdicts {
       groups.some(({ kind, files }) => kind === "needed" && files.includes(path));
     const inquiry: Inquiry = {
       recorder: { id, revision, needs },
-      accepted: this.#acceptedFor(acceptedFor, revision),
+      accepted: this.#comparer.acceptedFor({ ...acceptedFor, revision }),
       findings: [],
       groups,
       isFullyObserved: !hasGaps && !isEarlier,
@@ -224,7 +201,7 @@ export class Verdicts {
     this.#judgeRevision(subject, inquiry);
     const missing = isSource ? undefined : this.#map.missingOf(id);
     if (missing !== undefined) {
-      const differences = this.#compare([["declared", missing, unknownFile]], inquiry);
+      const differences = this.#comparer.compare([["declared", missing, unknownFile]], inquiry);
       this.#add(differences, inquiry, (one) => observedChange(one, inquiry, this.#run));
     }
     if (hasGaps || isEarlier) this.#judgeSnapshot(inquiry, { isEarlier, hasGaps, isSource });
@@ -251,9 +228,9 @@ export class Verdicts {
       return group && namedChange(one, group, inquiry, this.#run);
     };
     const [used = none, ...shared] = observations.listsOf(attempt);
-    this.#add(this.#compare(used, inquiry), inquiry, rule);
-    for (const list of shared) this.#add(this.#compareOnce(list, inquiry), inquiry, rule);
-    const persistent = this.#compareOnce(attempt.persistent, inquiry);
+    this.#add(this.#comparer.compare(used, inquiry), inquiry, rule);
+    for (const list of shared) this.#add(this.#comparer.compareOnce(list, inquiry), inquiry, rule);
+    const persistent = this.#comparer.compareOnce(attempt.persistent, inquiry);
     if (persistent.length === 0) return;
     const earlierEntries = new Set(attempt.persistent.slice(0, attempt.persistentCount));
     // What the call has looked at or written itself replaces what its process had seen.
@@ -278,8 +255,8 @@ export class Verdicts {
         return version ? [[path === listing ? "contents" : "file", path, version]] : [];
       });
     const differences = isSingle
-      ? this.#compare(entries(), inquiry)
-      : this.#compareOnce(group, inquiry, entries);
+      ? this.#comparer.compare(entries(), inquiry)
+      : this.#comparer.compareOnce(group, inquiry, entries);
     const isIgnorable = kind === "folder" || kind === "glob" || kind === "mentioned";
     this.#add(differences, inquiry, (one) => {
       const [entryKind, path] = one.before;
@@ -291,14 +268,22 @@ export class Verdicts {
 
   #judgeRevision({ revision, codeHash }: Subject, inquiry: Inquiry): void {
     const { version, isUnnamed } = this.#map.code;
-    const rule = (one: Difference) =>
-      this.#evidence.scripts.has(one.before[1])
-        ? undefined
-        : observedChange(one, inquiry, this.#run);
-    this.#add(this.#compareOnce(this.#commonEntries(revision), inquiry), inquiry, rule);
+    const { scripts, areEditsHarmless, isProgramAsPlanned } = this.#evidence;
+    const hasSameMeaning = () =>
+      [
+        codeHash,
+        ...acceptedStates(["version", "", ""], inquiry.accepted).map((one) => one[2]),
+      ].some((from) => typeof from === "string" && areEditsHarmless(from, version, revision));
+    const rule = (one: Difference) => {
+      const [kind, name] = one.before;
+      if (scripts.has(name) || (kind === "module" && hasSameMeaning())) return undefined;
+      if (kind === "program" && isProgramAsPlanned(name, revision)) return undefined;
+      return observedChange(one, inquiry, this.#run);
+    };
+    this.#add(this.#comparer.compareOnce(this.#commonEntries(revision), inquiry), inquiry, rule);
     if (codeHash === undefined) return;
-    if (codeHash === version) {
-      this.#add(this.#compareOnce(this.#newSettings(revision), inquiry), inquiry, rule);
+    if (codeHash === version || hasSameMeaning()) {
+      this.#add(this.#comparer.compareOnce(this.#newSettings(revision), inquiry), inquiry, rule);
       return;
     }
     const { reason } =
@@ -306,7 +291,7 @@ export class Verdicts {
     const entries = getOrInsert(this.#lists, codeHash, (): Dependency[] => [
       ["version", "", codeHash],
     ]);
-    this.#add(this.#compareOnce(entries, inquiry), inquiry, () => ({
+    this.#add(this.#comparer.compareOnce(entries, inquiry), inquiry, () => ({
       verdict: "outdated",
       reason,
     }));
@@ -341,17 +326,20 @@ export class Verdicts {
     const snapshot = this.#recordOf(inquiry.recorder.revision)?.snapshot;
     if (snapshot === undefined) return;
     if (!inquiry.groups.some(({ kind }) => kind === "needed")) {
-      const entries = () =>
-        nearbyEntries(snapshot, listing(), { outputs, cwd }).filter(([, path, stamp]) => {
-          if (scripts.has(path) || codeData.has(path) || isIgnored(path)) return false;
+      const entries = () => {
+        const modules = new Map(observations.modulesOf(inquiry.recorder.revision));
+        return nearbyEntries(snapshot, listing(), { outputs, cwd }).filter(([, path, stamp]) => {
+          if ([scripts, modules, codeData].some((code) => code.has(path))) return false;
+          if (isIgnored(path)) return false;
           return !isEarlier || (!isKnownInput(path) && (hasGaps || isAbsent(stamp)));
         });
+      };
       const key = getOrInsert(
         this.#lists,
         `nearby ${inquiry.recorder.revision} ${hasGaps}`,
         entries,
       );
-      this.#add(this.#compareOnce(key, inquiry), inquiry, (one) => {
+      this.#add(this.#comparer.compareOnce(key, inquiry), inquiry, (one) => {
         const [, path] = one.before;
         if (inquiry.reads().has(path)) return undefined;
         const change = fileChange("doubtful", one, this.#run);
@@ -370,7 +358,7 @@ export class Verdicts {
         outputs.get(path)?.stamp ?? absentFile,
       ]),
     );
-    this.#add(this.#compareOnce(entries, inquiry), inquiry, (one) =>
+    this.#add(this.#comparer.compareOnce(entries, inquiry), inquiry, (one) =>
       isIgnored(one.before[1]) ? undefined : observedChange(one, inquiry, this.#run),
     );
   }
@@ -411,44 +399,6 @@ export class Verdicts {
     const named = groups.flatMap(({ kind, files }) => (kind === "named" ? files : []));
     const inputs = (observed.length > 0 ? observed : named).filter((path) => !codeData.has(path));
     return inputs.length > 0 && inputs.every((path) => isAbsent(today.file(path)));
-  }
-
-  #compare(
-    entries: readonly Dependency[],
-    { recorder, accepted }: Pick<Inquiry, "recorder" | "accepted">,
-    isOwn = true,
-  ) {
-    const differences: Difference[] = [];
-    const by = isOwn ? recorder : { revision: recorder.revision };
-    for (const entry of entries) {
-      const found = difference(entry, by, this.#surroundings);
-      if (found === undefined || this.#map.unchanged?.has(entry[1])) continue;
-      const others = this.#acceptedStates(entry, accepted).map((one) =>
-        difference(one, by, this.#surroundings),
-      );
-      if (others.includes(undefined)) continue;
-      // Name only what is new since the user was last asked.
-      const { added, removed } = others.at(-1) ?? found;
-      differences.push({ ...found, added, removed });
-    }
-    return differences;
-  }
-
-  #acceptedStates(entry: Dependency, accepted: readonly Accepted[]): Dependency[] {
-    return accepted.map(({ byKey }) => byKey.get(keyOf(entry))).filter((one) => one !== undefined);
-  }
-
-  /** Like `#compare`, for a list that many calls have. A group stands for the entries that `list` gives. */
-  #compareOnce(
-    key: readonly Dependency[] | FileGroup,
-    inquiry: Inquiry,
-    list = () => key as readonly Dependency[],
-  ): readonly Difference[] {
-    if (Array.isArray(key) && key.length === 0) return none;
-    const { recorder, accepted } = inquiry;
-    const variant = `${recorder.revision} ${accepted.map((one) => this.#accepted.indexOf(one))}`;
-    const byVariant = getOrInsert(this.#differences, key, () => new Map());
-    return getOrInsert(byVariant, variant, () => this.#compare(list(), inquiry, false));
   }
 
   #add(

@@ -174,9 +174,11 @@ export class PackWriter {
 /** This thread's writers, with the most recently used last. */
 const writers = new Map<string, PackWriter>();
 
-/** Returns the writer that all tasks of a run share on this thread. */
-export function threadWriter(location: PackFolder): PackWriter {
-  const key = `${location.runId} ${location.folder}`;
+/** Returns the writer that all tasks of a revision share on this thread, so that no older pack grows any more. */
+export function threadWriter(
+  location: PackFolder & { readonly revision?: number | undefined },
+): PackWriter {
+  const key = `${location.runId} ${location.revision} ${location.folder}`;
   const writer = writers.get(key) ?? new PackWriter(location);
   writers.delete(key);
   writers.set(key, writer);

@@ -136,7 +136,7 @@ export class PackedResults {
     });
     published.clear();
     try {
-      const writer = threadWriter({ folder, name, runId: origin.runId });
+      const writer = threadWriter({ folder, name, runId: origin.runId, revision });
       const locations = await writer.publish(records, { syncs: origin.fsync });
       return encoded.map(({ value }, k) => {
         const apartBytes = records[k]?.apartBytes;

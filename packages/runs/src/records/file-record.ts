@@ -19,6 +19,7 @@ import type { StaleOutput } from "../core/observed-lines.js";
 import { NoRunError } from "../errors.js";
 import { publishRecord } from "../files/frame-files.js";
 import { isFileName } from "../files/result-names.js";
+import { type CodeRecord, JudgedEdits } from "./code-records.js";
 import { readEarlierAcceptances, readFileEntries } from "./migration.js";
 import { type Move, moveBetween } from "./project-move.js";
 import type { AcceptedChange } from "./provenance.js";
@@ -54,6 +55,8 @@ interface StoredRecord {
   readonly cwd: string;
   readonly versions?: FileEntries;
   readonly revisions?: readonly RevisionRecord[];
+  readonly codes?: readonly (readonly [codeHash: string, code: CodeRecord])[];
+  readonly judgedEdits?: ReturnType<JudgedEdits["entries"]>;
   readonly acceptances?: readonly Acceptance[];
   readonly accepted?: readonly AcceptedChange[];
   readonly inputFiles?: readonly (readonly [path: string, sha256: string])[];
@@ -69,6 +72,9 @@ const moveSnapshot = ({ files, changed, isOpen }: Snapshot, move: Move): Snapsho
 export class FileRecord {
   readonly table: FileTable;
   readonly revisions: Map<number, RevisionRecord>;
+  /** By `code_hash`, for functions. */
+  readonly codes: Map<string, CodeRecord>;
+  readonly judgedEdits: JudgedEdits;
   acceptances: readonly Acceptance[];
   accepted: readonly AcceptedChange[];
   /** The hashes of the tables and lists from which the inputs were read. */
@@ -106,6 +112,13 @@ export class FileRecord {
         move && one.snapshot ? { ...one, snapshot: moveSnapshot(one.snapshot, move) } : one,
       ]),
     );
+    this.codes = new Map(
+      stored?.codes?.map(([codeHash, { frame, modules }]) => [
+        codeHash,
+        { frame, modules: modules.map(([path, sha256]) => [moved(path), sha256]) },
+      ]),
+    );
+    this.judgedEdits = new JudgedEdits(stored?.judgedEdits);
     this.acceptances = (stored?.acceptances ?? readEarlierAcceptances(acceptedEntries)).map(
       (one) =>
         move ? { ...one, states: one.states.map((entry) => moveDependency(entry, move)) } : one,
@@ -142,7 +155,12 @@ export class FileRecord {
 
   get #metadata() {
     const { revisions, acceptances, accepted, inputFiles, watched } = this;
-    return { revisions: [...revisions.values()], acceptances, accepted, inputFiles, watched };
+    return {
+      revisions: [...revisions.values()],
+      codes: [...this.codes],
+      judgedEdits: this.judgedEdits.entries(),
+      ...{ acceptances, accepted, inputFiles, watched },
+    };
   }
 
   #metadataJson(): string {

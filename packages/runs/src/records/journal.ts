@@ -24,6 +24,7 @@ import { writeSync } from "node:fs";
 import { copyFile, type FileHandle, open, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { existsNow } from "@acme/runtime/files";
+import type { ResultInfo } from "../core/plan-types.js";
 import { RunFolderLostError } from "../errors.js";
 import type { WrittenResult } from "../files/result-files.js";
 import { isFileName } from "../files/result-names.js";
@@ -59,6 +60,8 @@ export interface DoneEntry
   readonly code: string;
   /** Undefined in lines written by older releases. */
   readonly revision?: number | undefined;
+  /** Set if it is an earlier version that this revision has restored. */
+  readonly origin?: ResultInfo["origin"];
   /** Written by a later session, which found the result on disk or restored it from the container. */
   readonly adopted?: true | undefined;
 }
@@ -157,7 +160,7 @@ export class Journal {
   addNow(entry: JournalEntry): void {
     this.#addToTotals(entry);
     this.#pendingLines.push(JSON.stringify(entry));
-    this.#flush();
+    this.flush();
   }
 
   #addToTotals(entry: JournalEntry): void {
@@ -186,7 +189,7 @@ export class Journal {
    * @throws errors of the file system, such as an exceeded NFS quota
    */
   async sync(): Promise<void> {
-    this.#flush();
+    this.flush();
     await this.#handle.sync();
   }
 
@@ -198,13 +201,14 @@ export class Journal {
 
   #tryToFlush(): void {
     try {
-      this.#flush();
+      this.flush();
     } catch {
       // The lines stay buffered, and `sync` throws if they still cannot be written.
     }
   }
 
-  #flush(): void {
+  /** Writes the buffered entries. @throws errors of the file system */
+  flush(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     if (this.#pendingLines.length === 0) return;
@@ -237,6 +241,8 @@ function isEntry(value: unknown): value is JournalEntry {
   if (value.state === "failed" || value.state === "outdated" || value.state === "larger")
     return true;
   if (value.state !== "done" || !("file" in value) || !("bytes" in value)) return false;
+  const origin = ("origin" in value && value.origin) || [];
+  if (!Array.isArray(origin) || !origin.every(isNonNegativeInteger)) return false;
   // Validate the names, because they become paths that are written and deleted.
   const apart = ("apart" in value && value.apart) || [];
   if (!Array.isArray(apart) || ![value.file, ...apart].every(isFileName)) return false;

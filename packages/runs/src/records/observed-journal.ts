@@ -73,6 +73,7 @@ function relocateLine(
     defines: (line.defines ?? []).map(([id, entries]) => [id, moveAll(entries)]),
     persistent: moveAll(line.persistent),
     common: moveAll(line.common),
+    uses: (line.uses ?? []).map(([path, ...rest]) => [move(path), ...rest]),
     outputs: (line.outputs ?? []).map(([path, ...rest]) => [move(path), ...rest]),
     stale: (line.stale ?? []).map(move),
   };

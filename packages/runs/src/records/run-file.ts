@@ -57,6 +57,8 @@ export interface CodeVersion {
   readonly stored?: string;
   /** The hash of the function and its files as they were last seen, if that is not `sha256`. */
   readonly alias?: string;
+  /** The versions of kept results that differ from this one only in what cannot matter to them. */
+  readonly equals?: readonly string[];
   readonly since: string;
   /** The first revision that used this version. Defaults to 0. */
   readonly revision?: number;

@@ -32,6 +32,8 @@ export interface RunPaths {
   /** The folder of the workers' file observations. `sources` holds the stored copies of the user's modules. */
   readonly observed: string;
   readonly sources: string;
+  /** The results that updates have replaced. */
+  readonly replaced: string;
   /** The pickles of a function from Python, and of its arguments. */
   readonly objects: string;
   /**
@@ -90,6 +92,7 @@ export function runPaths(folder: string, location: RunPathOptions): RunPaths {
     files: join(records, "files.json"),
     observed: join(records, ".observed"),
     sources: join(records, ".sources"),
+    replaced: join(records, ".replaced"),
     // Always in the main records folder, because Python writes the pickles before it is known whether this
     // function's records go in a subfolder.
     objects: join(main, `.objects-${name}`),

@@ -37,13 +37,12 @@ export async function storeSources(paths: RunPaths, sources: readonly Source[]):
   });
 }
 
-/** Removes all stored modules except the given ones. */
+/** Removes all stored modules except those with the given hashes. */
 export async function pruneSources(
   owner: Ownership,
   paths: RunPaths,
-  sources: readonly Source[],
+  keptHashes: ReadonlySet<string>,
 ): Promise<void> {
-  const keptHashes = new Set(sources.map(({ sha256 }) => sha256));
   for (const name of await namesIn(paths.sources)) {
     if (!keptHashes.has(name)) await owner.delete(join(paths.sources, name));
   }

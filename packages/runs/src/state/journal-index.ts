@@ -4,7 +4,7 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { existsNow } from "@acme/runtime/files";
-import { storageLimits } from "../limits.js";
+import { replacedLimits, storageLimits } from "../limits.js";
 import {
   type DoneEntry,
   entryIn,
@@ -26,6 +26,15 @@ export interface CallEntries {
   /** True if an older release has marked the call's file as outdated. */
   readonly isVoid: boolean;
 }
+
+/** The entry of a result, and the revision of the one that took its place. */
+export interface ReplacedEntry {
+  readonly entry: DoneEntry;
+  readonly replacedAt: number;
+}
+
+/** Undefined in the lines of older releases. */
+const originOf = ({ origin, revision }: DoneEntry): number | undefined => origin?.[0] ?? revision;
 
 /** Stores the latest entry of one kind for each call. */
 class LatestEntries<Entry> {
@@ -73,6 +82,8 @@ export class JournalIndex {
     number,
     (FailedEntry | LargerRetryEntry) & { readonly session: number }
   >();
+  /** The last replaced results of each call, the newest first. Filled only if entries are kept. */
+  readonly replaced = new Map<number, ReplacedEntry[]>();
   readonly kills = new CallKills();
   readonly #path: string;
   readonly #idLimit: number;
@@ -134,6 +145,7 @@ export class JournalIndex {
     }
     this.lastCallMs = Math.max(this.lastCallMs, entry.t);
     if (entry.state === "done") {
+      if (this.#keepsEntries) this.#noteReplaced(entry);
       this.#done.set(i, entry, start);
       this.#failed.delete(i);
       this.#outdatedIds.delete(i);
@@ -145,6 +157,17 @@ export class JournalIndex {
     if (entry.state === "failed") this.kills.failed(i, entry.error);
     else this.kills.grown(i, entry.size);
     if (this.#keepsEntries) this.setbacks.set(i, { ...entry, session: this.sessions });
+  }
+
+  #noteReplaced(newer: DoneEntry): void {
+    const entry = this.#done.get(newer.i, () => undefined);
+    if (entry === undefined || originOf(entry) === originOf(newer)) return;
+    const others = (this.replaced.get(newer.i) ?? []).filter(
+      (one) => originOf(one.entry) !== originOf(entry),
+    );
+    // A restored result stays in the list, since a crash may have left its files where they were.
+    const versions = [{ entry, replacedAt: newer.revision ?? 0 }, ...others];
+    this.replaced.set(newer.i, versions.slice(0, replacedLimits.versions + 1));
   }
 
   entriesOf(ids: readonly number[]): CallEntries[] {

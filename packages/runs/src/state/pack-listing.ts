@@ -46,6 +46,13 @@ export class PackListing {
     return records.sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs);
   }
 
+  /** Returns the packs that have only records from before this revision. */
+  before(revision: number): string[] {
+    const records = [...this.#byCall.values()].flat();
+    const later = new Set(records.flatMap((one) => (one.revision >= revision ? one.pack : [])));
+    return [...new Set(records.map(({ pack }) => pack))].filter((pack) => !later.has(pack));
+  }
+
   modifiedMs({ pack }: PackRecord): number {
     return this.#modifiedMs.get(pack) ?? 0;
   }
@@ -66,7 +73,7 @@ export class PackListing {
   /** Returns the result's location if this record matches the journal entry, or else undefined. */
   placeOf(entry: DoneEntry, record: PackRecord): WrittenResult["packed"] {
     const { pack, at, revision } = record;
-    if (revision !== entry.revision) return undefined;
+    if (revision !== entry.revision && revision !== entry.origin?.[0]) return undefined;
     // The header's size and checksum cover all files of a result, so read the notes if there are several.
     const candidate = entry.apart ? this.resultIn(record) : { ...record, packed: { pack, at } };
     return candidate?.bytes === entry.bytes && candidate.crc32 === entry.crc32

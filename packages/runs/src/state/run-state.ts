@@ -26,6 +26,7 @@ import type { StoredRun } from "../records/run-file.js";
 import { forEachFile, stagingFolder } from "../records/run-paths.js";
 import { type CallEntries, JournalIndex } from "./journal-index.js";
 import { PackListing } from "./pack-listing.js";
+import { ReplacedResults } from "./replaced-results.js";
 import { ResultListing } from "./result-listing.js";
 
 /** A complete result. */
@@ -85,6 +86,8 @@ export class RunState {
   readonly payload: ResultListing;
   /** Empty unless the run is packed. */
   readonly packs: PackListing;
+  /** Empty if the state was loaded with `streams`. */
+  readonly replaced: ReplacedResults;
   /** The staging folders, with the newest revision first. */
   readonly staging: readonly (readonly [revision: number, listing: ResultListing])[];
   /** The number of calls. For lazy inputs, it is inferred from the results and failures so far. */
@@ -94,13 +97,14 @@ export class RunState {
 
   private constructor(
     storedRun: StoredRun,
-    parts: Pick<RunState, "journal" | "payload" | "packs" | "staging">,
+    parts: Pick<RunState, "journal" | "payload" | "packs" | "replaced" | "staging">,
   ) {
     const { journal, payload, packs, staging } = parts;
     this.storedRun = storedRun;
     this.journal = journal;
     this.payload = payload;
     this.packs = packs;
+    this.replaced = parts.replaced;
     this.staging = staging;
     const ends = [journal.end, payload.end, packs.end, ...staging.map(([, { end }]) => end)];
     this.count = storedRun.run.count ?? Math.max(...ends);
@@ -131,7 +135,8 @@ export class RunState {
     }
     const journal = await JournalIndex.read(paths.journal, idLimit, !streams);
     const packs = await PackListing.read(storedRun, payload.packs, idLimit);
-    return new RunState(storedRun, { journal, payload, packs, staging });
+    const replaced = await ReplacedResults.read(storedRun, journal, packs);
+    return new RunState(storedRun, { journal, payload, packs, replaced, staging });
   }
 
   /** Returns a reader for the results in the container, which is opened on first use. */
@@ -294,6 +299,12 @@ export class RunState {
     return broken ? { broken } : {};
   }
 
+  /** Describes the result of a journal entry as it will be once it is in its place. */
+  describeEntry(done: DoneEntry): StoredResult {
+    const packed = this.packs.recordsOf(done.i).map((one) => this.#matchingResult(one, done));
+    return packed.find(Boolean) ?? this.#toStoredResult(done, "payload", this.payload.folder);
+  }
+
   /** Returns the record's result if it matches the journal entry. */
   #matchingResult(record: PackRecord, done: DoneEntry): StoredResult | undefined {
     const packed = this.packs.placeOf(done, record);
@@ -419,7 +430,8 @@ export class RunState {
       ...(names && { names }),
       ...(types && { types }),
     };
-    return { written, revision, codeHash, endedMs, place: location, folder, entry };
+    const { origin } = entry;
+    return { written, revision, origin, codeHash, endedMs, place: location, folder, entry };
   }
 }
 

@@ -22,6 +22,8 @@ export interface PlanRecords {
   readonly code: { readonly hash: string; readonly frames: readonly Uint8Array[] };
   readonly inputs: EncodedInputs;
   readonly sources: readonly Source[];
+  /** The hashes of the module texts that stay, because results were computed with them. */
+  readonly earlierTexts: ReadonlySet<string>;
   readonly files: FileRecord;
 }
 
@@ -54,5 +56,6 @@ export async function acceptPlan(owner: Ownership, records: PlanRecords): Promis
   for (const oldPath of isRevised ? [before.paths.inputs, before.paths.calls] : []) {
     await owner.delete(oldPath);
   }
-  await pruneSources(owner, paths, sources);
+  const texts = new Set([...records.earlierTexts, ...sources.map(({ sha256 }) => sha256)]);
+  await pruneSources(owner, paths, texts);
 }

@@ -4,6 +4,7 @@
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { cleanUpIfEmpty, namesIn } from "@acme/runtime/files";
+import { computedUnder } from "../core/restorable.js";
 import { resultLimits } from "../limits.js";
 import { readNotes, readRecordData } from "../packs/pack-reader.js";
 import { type NewRecord, type PackFolder, PackWriter } from "../packs/pack-writer.js";
@@ -23,6 +24,7 @@ export async function dropCopied(
   storedRun: StoredRun,
   { withRemoved }: { readonly withRemoved: boolean },
 ): Promise<number> {
+  await owner.delete(storedRun.paths.replaced);
   if (storedRun.rules.kind !== "packed") return removeCopied(owner, storedRun, withRemoved);
   const state = await RunState.load(storedRun);
   // Verify checksums, so that the intact copy is kept if a record exists twice.
@@ -33,7 +35,9 @@ export async function dropCopied(
   const resultPacks = { ...place, folder: storedRun.paths.payload };
   await writePack(resultPacks, calls, (call) => neededRecord(state, call));
   for (const pack of state.payload.packs) await owner.delete(join(resultPacks.folder, pack));
-  await writePack(place, calls, ({ id, newest }) => logs.mergeLogs(id, newest?.revision ?? 0));
+  await writePack(place, calls, ({ id, newest }) =>
+    logs.mergeLogs(id, newest ? computedUnder(newest) : 0),
+  );
   for (const pack of packs) await owner.delete(join(place.folder, pack));
   return state.payload.packs.length + packs.length;
 }

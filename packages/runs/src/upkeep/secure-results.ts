@@ -3,7 +3,7 @@
 
 import { join } from "node:path";
 import { inspectFile, syncFolder } from "@acme/hdf5";
-import { makeSubfolder, removeFileSync } from "@acme/runtime/files";
+import { existsNow, makeSubfolder, removeFileSync } from "@acme/runtime/files";
 import { fieldsIn } from "../container/container.js";
 import type { DoneEntry, Journal } from "../records/journal.js";
 import type { Ownership } from "../records/run-owner.js";
@@ -52,8 +52,9 @@ export async function secureResults(
     }
     const entry = toDoneEntry(id, { ...newest, written });
     if (newest.place !== "staging") journal.add(entry);
-    else
-      promote(paths, journal, { folder: newest.folder, entry, olderParts: oldEntry?.apart ?? [] });
+    // An attempt that ran out of room may have moved it already.
+    else if (existsNow(join(newest.folder, entry.file)))
+      promote(state, journal, { folder: newest.folder, entry, older: oldEntry });
     results.set(id, { ...newest, written, entry, place: "payload", folder: paths.payload });
     isChanged = true;
   }

@@ -2,35 +2,57 @@
 // into a hidden staging folder for that revision. An outdated result thus stays until its replacement
 // exists, and after a crash a file's location shows its revision.
 
-import { renameSync } from "node:fs";
+import { renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { existsNow, removeFileSync } from "@acme/runtime/files";
+import { existsNow, isOutOfSpace, removeFileSync } from "@acme/runtime/files";
 import { payloadFile } from "../files/result-names.js";
 import type { DoneEntry, Journal } from "../records/journal.js";
 import type { RunPaths } from "../records/run-paths.js";
+import type { ReplacedResults } from "../state/replaced-results.js";
 import { resultFormats } from "../state/result-listing.js";
+import type { RunState } from "../state/run-state.js";
 
-/** A result in a staging folder, and what it replaces. */
-interface Promotion {
-  readonly folder: string;
+/** A new result, and the one that it replaces. */
+interface Replacement {
   readonly entry: DoneEntry;
-  /** The additional files of the result that is being replaced. */
-  readonly olderParts: readonly string[];
+  readonly older: DoneEntry | undefined;
+}
+
+/** Takes a call's files out of the payload folder, and keeps the older result's if there is room. */
+export function clearPlace(
+  { payload, name }: RunPaths,
+  replaced: ReplacedResults,
+  { entry: { i, revision = 0, apart = [] }, older }: Replacement,
+): void {
+  // After a crash, the journal may already describe the new result, some of whose files have been moved.
+  if (older !== undefined && older.revision !== revision) replaced.keep(older, revision);
+  const mainFiles = resultFormats.map((form) => payloadFile(name, i, form));
+  const olderParts = older?.apart?.filter((part) => !apart.includes(part)) ?? [];
+  for (const oldFile of [...mainFiles, ...olderParts]) removeFileSync(join(payload, oldFile));
 }
 
 /**
  * Moves one result to its final name. The order of steps is crash-safe: the new journal entry never
  * describes the old file, and the new file is either still staged or has its entry.
  */
-export function promote({ payload, name }: RunPaths, journal: Journal, promotion: Promotion): void {
-  const { folder, entry, olderParts } = promotion;
-  const { i, file, apart = [] } = entry;
+export function promote(
+  { storedRun: { paths }, replaced }: Pick<RunState, "storedRun" | "replaced">,
+  journal: Journal,
+  promotion: Replacement & { readonly folder: string },
+): void {
+  const { payload } = paths;
+  const { folder, entry } = promotion;
+  const { file, apart = [] } = entry;
   journal.refuseUnlessHeld();
-  const mainFiles = resultFormats.map((form) => payloadFile(name, i, form));
-  for (const oldFile of [...mainFiles, ...olderParts.filter((part) => !apart.includes(part))]) {
-    removeFileSync(join(payload, oldFile));
+  clearPlace(paths, replaced, promotion);
+  try {
+    journal.addNow(entry);
+  } catch (error) {
+    if (!isOutOfSpace(error) || !existsNow(paths.replaced)) throw error;
+    replaced.stopKeeping();
+    rmSync(paths.replaced, { recursive: true, force: true });
+    journal.flush();
   }
-  journal.addNow(entry);
   // Move the main file last, since it refers to the others. They may already have been moved before a
   // crash.
   for (const part of apart.filter((one) => existsNow(join(folder, one)))) {

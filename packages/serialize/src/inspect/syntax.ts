@@ -35,7 +35,7 @@ function acorn(): typeof import("acorn") {
   return acornModule;
 }
 
-const lenientOptions: Options = {
+export const lenientOptions: Options = {
   ecmaVersion: "latest",
   allowSuperOutsideMethod: true,
   allowHashBang: true,

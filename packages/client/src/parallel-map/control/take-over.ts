@@ -4,7 +4,14 @@
 import { mkdir } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { isOwned, type Ownership, type RunPaths, releaseDead, releaseUnopened } from "@acme/runs";
+import {
+  ensureRoomForRecords,
+  isOwned,
+  type Ownership,
+  type RunPaths,
+  releaseDead,
+  releaseUnopened,
+} from "@acme/runs";
 import { existsNow, namesIn } from "@acme/runtime/files";
 import { OtherUsersRunError, RunDetachedError } from "../errors/map-errors.js";
 import {
@@ -27,6 +34,7 @@ import { endRun, removePrivateFiles, toRunEnd } from "./end-run.js";
  */
 export async function takeOverRun(paths: RunPaths): Promise<Ownership> {
   await mkdir(paths.records, { recursive: true });
+  await ensureRoomForRecords(paths);
   const owner = await claimIdleRun(paths, endDeadDetachedRun);
   const id = readRecord(paths, "")?.id;
   try {

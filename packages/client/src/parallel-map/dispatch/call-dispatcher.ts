@@ -28,7 +28,6 @@ import {
   validate,
 } from "../core/state.js";
 import { step } from "../core/step.js";
-import { type DiskFullError, findDiskFullError } from "../errors/disk-full.js";
 import { type CallKilledError, getErrorCode, type MapFailure } from "../errors/map-errors.js";
 import { hasPerCallSizes } from "../inputs/call-requests.js";
 import type { CallArgs, InputChunk } from "../inputs/call-source.js";
@@ -46,6 +45,7 @@ import { rewriteValuePath } from "../report/value-path.js";
 import { parseCategories, WarnedCalls } from "../report/warned-calls.js";
 import type { RunSession } from "../session/run-session.js";
 import { placeCalls } from "./call-placement.js";
+import { FullDiskGuard } from "./full-disk.js";
 import { JobSender } from "./job-sender.js";
 import {
   buildMapTask,
@@ -97,8 +97,7 @@ export class CallDispatcher {
   #nextIndex = 0;
   /** Set if the calls were cancelled because a script was edited and not restored. */
   #editError: ScriptEditedError | undefined;
-  /** Set if the calls were cancelled because there was no space for a result. */
-  #diskFull: DiskFullError | undefined;
+  readonly #fullDisk: FullDiskGuard | undefined;
 
   constructor(parts: RunParts) {
     this.#definition = parts.definition;
@@ -110,6 +109,9 @@ export class CallDispatcher {
     this.#isPickled = parts.isPickled;
     this.#onResults = parts.onResults;
     this.usages = parts.folder?.usages ?? new CallUsages();
+    const post = (event: MapEvent) => this.#loop?.post(event);
+    this.#fullDisk =
+      parts.folder && new FullDiskGuard(parts.folder, post, () => this.#callArgs.keys());
   }
 
   /** Whether cancelled calls may still be running. */
@@ -189,7 +191,7 @@ export class CallDispatcher {
             for (const retry of out.retries) this.#onRetry(retry);
             if (out.outcomes.length > 0) this.#deliver(out.outcomes);
             if (out.pull > 0) source.read(out.pull, this.#onInputs).catch(reject);
-            const cause = this.#diskFull ?? this.#editError;
+            const cause = this.#fullDisk?.error ?? this.#editError;
             if (out.end === "cancelled" && cause !== undefined) reject(cause);
             else if (out.end !== null) resolve(out.end);
           },
@@ -244,26 +246,6 @@ export class CallDispatcher {
     this.#loop?.post({ type: "cancel" });
   }
 
-  /**
-   * Cancels the map and returns true if a result did not fit on the disk. Such calls count as missing, not
-   * failed.
-   */
-  #stopsForFullDisk(event: Extract<MapEvent, { type: "task-ended" }>): boolean {
-    const folder = this.#folder?.paths.folder;
-    if (folder === undefined) return false;
-    for (const [at, end] of event.ends.entries()) {
-      const diskFullError = end.ok
-        ? undefined
-        : findDiskFullError((end.fault.payload as FailedCall).error, folder);
-      if (diskFullError === undefined) continue;
-      this.#diskFull ??= diskFullError;
-      if (at > 0) this.#loop?.post({ ...event, ends: event.ends.slice(0, at) });
-      this.#loop?.post({ type: "cancel" });
-      return true;
-    }
-    return false;
-  }
-
   #createSender(
     task: MapTask,
     client: Client | undefined,
@@ -280,7 +262,8 @@ export class CallDispatcher {
       if (event.type === "task-failed" && event.fault.code === "SCRIPT_EDITED") {
         this.#stopForEdit(((event.fault.payload as FailedCall).error as ScriptEditedError).path);
       }
-      if (event.type !== "task-ended" || !this.#stopsForFullDisk(event)) this.#loop?.post(event);
+      if (event.type === "task-ended" && this.#fullDisk) this.#fullDisk.pass(event).catch(onFatal);
+      else this.#loop?.post(event);
     };
     const onLog = (index: number, text: string) => {
       // Check the options here too: with `output: "packed"`, Dask's workers always return a call's printed

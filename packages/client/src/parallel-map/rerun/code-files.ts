@@ -3,6 +3,7 @@
 
 import { createRequire } from "node:module";
 import type { ScriptFiles } from "@acme/calls";
+import type { Source } from "@acme/runs";
 import { moduleFilesOf } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
@@ -27,6 +28,10 @@ export interface CodeFiles {
   readonly mentioned?: ScriptFiles["mentioned"];
   /** The files whose texts are stored, so that calls run what was submitted. */
   readonly modules: readonly string[];
+  /** The text of a Python function's own file, which is part of the function. */
+  readonly mainSource?: Source | undefined;
+  /** A JavaScript function, followed by its arguments. */
+  readonly packed?: readonly Frames[];
 }
 
 export const noCodeFiles: CodeFiles = {
@@ -47,12 +52,20 @@ export function codeFiles(fn: AnyFunction, frames?: Frames, inputs?: Frames): Co
   const target = getPythonInfo(fn)?.target;
   if (target !== undefined) return { ...noCodeFiles, ...pythonCodeFiles(target) };
   if (frames === undefined) return noCodeFiles;
-  const modules = (inputs ? [frames, inputs] : [frames]).flatMap(moduleFilesOf);
+  const packed = inputs ? [frames, inputs] : [frames];
+  const modules = packed.flatMap(moduleFilesOf);
   return {
     ...noCodeFiles,
     data: loadedJsonFiles(frames),
     modules: modules.filter(isStorableModule),
+    packed,
   };
+}
+
+/** The files that a function's `code_hash` covers. Those of its arguments count once a call has loaded them. */
+export function hashedFiles({ scripts, mainSource, packed: [frames] = [] }: CodeFiles): string[] {
+  const modules = frames ? moduleFilesOf(frames).filter(isStorableModule) : [];
+  return [...scripts, ...modules, ...(mainSource ? [mainSource.path] : [])];
 }
 
 /** Returns the code files of a command, or empty lists for any other function. */

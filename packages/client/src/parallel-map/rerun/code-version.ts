@@ -2,6 +2,7 @@
 // version, an earlier one or a new one.
 import { createHash } from "node:crypto";
 import {
+  type CodeRecord,
   type CodeVersion,
   type DesiredState,
   type FileRecord,
@@ -13,10 +14,20 @@ import {
   placeOf,
   type StoredRun,
 } from "@acme/runs";
+import { withoutModules } from "@acme/serialize";
+import { commandSpec } from "../../command/command.js";
+import { getPythonInfo } from "../../python/python-function.js";
+import type { MapInFolder } from "../options/compute-options.js";
 import { displayPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 import { type PickledPair, switchedModules } from "./pickled-changes.js";
-import { type Code, codeDifferences, unnamedCodeChange } from "./stored-code.js";
+import {
+  type Code,
+  codeDifferences,
+  hashWithoutText,
+  isStorableModule,
+  unnamedCodeChange,
+} from "./stored-code.js";
 
 interface CodeRequest {
   readonly code: Code;
@@ -33,7 +44,7 @@ interface CodeRequest {
 export interface ComparedCode {
   readonly ofPlan: DesiredState["code"];
   /** Returns the run's list of versions after this code is accepted at the given revision. */
-  versions(revision: number): CodeVersion[];
+  versions(revision: number, equals: readonly string[]): CodeVersion[];
 }
 
 export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
@@ -68,16 +79,37 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
   const change = isSame || latestVersion === undefined ? undefined : firstOf(changes, "; ");
   return {
     ofPlan: { version, change, isUnnamed: change === unnamedCodeChange },
-    versions: (revision) => [
+    versions: (revision, equals) => [
       ...(isSame ? acceptedVersions.slice(0, -1) : acceptedVersions),
       {
         sha256: version,
         ...(code.hash !== version && { stored: code.hash }),
         ...(hash !== version && { alias: hash }),
+        ...(equals.length > 0 && { equals }),
         since: isSame ? latestVersion.since : new Date().toISOString(),
         revision: isSame ? (latestVersion.revision ?? 0) : revision,
       },
     ],
+  };
+}
+
+/** Splits a function into the texts of its modules and the rest. Undefined for a command, which counts whole. */
+export async function codeRecordOf(
+  { fn, cwd }: Pick<MapInFolder, "fn" | "cwd">,
+  { code, files, survey }: Pick<CodeRequest, "code" | "files" | "survey">,
+): Promise<CodeRecord | undefined> {
+  const { mainSource } = files;
+  const python = getPythonInfo(fn);
+  if (commandSpec(fn) !== undefined) return undefined;
+  if (python === undefined) {
+    const { hash, modules } = withoutModules(code.frames, isStorableModule, cwd);
+    return { frame: hash, modules };
+  }
+  const modules = files.scripts.map((path) => [path, survey.hashOf(path) ?? ""] as const);
+  if (mainSource === undefined) return { frame: code.hash, modules };
+  return {
+    frame: await hashWithoutText(python),
+    modules: [...modules, [mainSource.path, mainSource.sha256]],
   };
 }
 

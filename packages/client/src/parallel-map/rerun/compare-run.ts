@@ -3,6 +3,7 @@
 
 import {
   type CallState,
+  computedUnder,
   type DesiredState,
   type EncodedInputs,
   FileRecord,
@@ -11,18 +12,20 @@ import {
   moveBetween,
   type Plan,
   plan,
+  type ResultInfo,
   type RunState,
   rerunLimits,
   type StoredResult,
   taskIdAt,
 } from "@acme/runs";
+import { getOrInsert } from "@acme/runtime/values";
 import { ArgumentError } from "../../errors.js";
 import { getPickled, getPythonInfo } from "../../python/python-function.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { displayPath } from "./call-files.js";
 import { type CodeFiles, codeFiles, noCodeFiles } from "./code-files.js";
-import { type ComparedCode, compareCode } from "./code-version.js";
+import { type ComparedCode, codeRecordOf, compareCode } from "./code-version.js";
 import { compareInputs, type InputsComparison } from "./compare-inputs.js";
 import { gapOfAllCalls } from "./observation.js";
 import { runsStoredModules } from "./python-files.js";
@@ -52,6 +55,8 @@ export interface Comparison {
   readonly files: RunFiles;
   /** The newest result of each call, by its number. */
   readonly results: ReadonlyMap<number, StoredResult>;
+  /** The revisions under which those and their earlier versions were computed, with the hashes of their code. */
+  readonly versions: readonly (readonly [revision: number, codeHash: string])[];
   /** When the files were inspected. */
   readonly lookedMs: number;
   /** The tables and lists that have changed since the stored inputs were read from them. */
@@ -61,7 +66,7 @@ export interface Comparison {
   /** Returns the plan as it would be if these files of the code had not changed. */
   planWithout(lists: readonly string[]): Plan;
   /** Recomputes the plan after the stored results have been verified. */
-  planFor(calls: readonly CallState[]): Plan;
+  planFor(calls: readonly CallState[]): Promise<Plan>;
 }
 
 const newestResults = (calls: readonly CallState[]): Map<number, StoredResult> =>
@@ -95,6 +100,11 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
   const pythonFile = target?.type === "source" && !pickled ? target.source.filename : undefined;
   const runContext = { storedRun, pickled, pythonFile, cwd: map.cwd, record, survey: files.survey };
   const code = await compareCode({ code: input.code, files: foundCodeFiles, ...runContext });
+  const codeRecord =
+    foundCodeFiles === noCodeFiles
+      ? undefined
+      : await codeRecordOf(map, { code: input.code, files: foundCodeFiles, survey: files.survey });
+  if (codeRecord !== undefined) record.codes.set(code.ofPlan.version, codeRecord);
   // Always update a run that has no results. There are no old results to mix with new ones, and a failed
   // first try must not stop the user from running corrected code.
   const takesOtherInputs = update === true || isDryRun === true || results.size === 0;
@@ -110,12 +120,13 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
   const stored = {
     revision: storedRun.run.revision ?? 0,
     accepted: storedRun.calls,
+    replaced: state.replaced.byCall,
     evidence: files.evidence,
     hasNoFileTable: record.isFirst,
   };
   const planWith = (overrides: Partial<DesiredState>) =>
     plan({ ...stored, results }, { ...desired, ...overrides });
-  const planned = planWith({});
+  const planned = await planVerified(() => planWith({}), state);
   const changedTables =
     calls.isRevised || acceptChanges ? [] : findChangedTables(map, record, files);
   const refusal = findRefusal({
@@ -126,9 +137,30 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
   return {
     ...{ plan: planned, calls, code, record, files, lookedMs, results, changedTables, refusal },
     codeFiles: foundCodeFiles,
+    versions: distinctVersions([results.values(), ...state.replaced.byCall.values()]),
     planWithout: (lists) => planWith({ unchanged: new Set(lists) }),
-    planFor: (verified) => plan({ ...stored, results: newestResults(verified) }, desired),
+    planFor: (verified) =>
+      planVerified(() => plan({ ...stored, results: newestResults(verified) }, desired), state),
   };
+}
+
+function distinctVersions(lists: readonly Iterable<ResultInfo>[]): Comparison["versions"] {
+  const hashes = new Map<number, Set<string>>();
+  for (const results of lists) {
+    for (const one of results)
+      getOrInsert(hashes, computedUnder(one), () => new Set()).add(one.codeHash);
+  }
+  return [...hashes].flatMap(([revision, all]) =>
+    Array.from(all, (one) => [revision, one] as const),
+  );
+}
+
+/** Plans again without the earlier versions that turn out to be damaged. */
+async function planVerified(makePlan: () => Plan, state: RunState): Promise<Plan> {
+  const planned = makePlan();
+  return (await state.replaced.verify(planned.restored.values()))
+    ? planned
+    : planVerified(makePlan, state);
 }
 
 function userChoices({ options }: MapInFolder, takesOtherInputs: boolean) {

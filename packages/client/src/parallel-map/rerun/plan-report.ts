@@ -2,6 +2,7 @@
 // changes.
 import {
   type CallsByReason,
+  computedUnder,
   countCalls,
   type FileGroup,
   firstOf,
@@ -113,7 +114,9 @@ const blockedIn = (plan: Comparison["plan"]): Set<number> =>
 
 function findGrownLists({ cwd }: MapInFolder, comparison: Comparison): UpdatePlan["grown"] {
   const blocked = [...blockedIn(comparison.plan)];
-  const revisions = new Set(blocked.flatMap((id) => comparison.results.get(id)?.revision ?? []));
+  const revisions = new Set(
+    blocked.flatMap((id) => comparison.results.get(id) ?? []).map(computedUnder),
+  );
   const grown = grownLists(comparison.codeFiles.data, comparison.files.evidence, revisions);
   if (grown.length === 0) return undefined;
   const blockedWithout = (lists: string[]) => blockedIn(comparison.planWithout(lists));

@@ -1,7 +1,9 @@
 // Lists the user's modules that a Python function is known to import before it runs, as found by its
 // interpreter. Workers record the modules that calls actually import.
 
+import { hash } from "node:crypto";
 import { delimiter, dirname, resolve } from "node:path";
+import type { Source } from "@acme/runs";
 import type { PythonTarget } from "../../python/function-info.js";
 import {
   getPickled,
@@ -20,7 +22,7 @@ import { isRestored } from "./stored-code.js";
  * working folder or PYTHONPATH are also listed as `scripts`, and are part of the code's hash. The others
  * count once a call has imported them.
  */
-export function pythonCodeFiles(target: PythonTarget): Record<"scripts" | "modules", string[]> {
+export function pythonCodeFiles(target: PythonTarget) {
   const userModules = modulesByTarget.get(target) ?? findImportsInSource(target);
   const scripts = userModules.flatMap(({ path, isNeighbour }) => (isNeighbour ? path : []));
   // The kernel's other modules are stored in case a call imports them, but count as code only if that
@@ -30,6 +32,17 @@ export function pythonCodeFiles(target: PythonTarget): Record<"scripts" | "modul
   return {
     scripts,
     modules: [...new Set([...userModules.map(({ path }) => path), ...kernelPaths])],
+    mainSource: mainSourceOf(target),
+  };
+}
+
+function mainSourceOf(target: PythonTarget): Source | undefined {
+  if (target.type !== "source" || target.source.pickled) return undefined;
+  const bytes = Buffer.from(target.source.text);
+  return {
+    path: sourceFile(target) ?? target.source.filename,
+    sha256: hash("sha256", bytes),
+    bytes,
   };
 }
 

@@ -26,14 +26,15 @@ import {
 import picomatch from "picomatch";
 import type { MapInFolder } from "../options/compute-options.js";
 import { displayPath, type NeededFiles } from "./call-files.js";
-import type { CodeFiles } from "./code-files.js";
+import { type CodeFiles, hashedFiles } from "./code-files.js";
 import { adoptEarlierResults } from "./earlier-results.js";
 import { linesAfterCalls } from "./ended-calls.js";
+import { ModuleEdits } from "./module-edits.js";
 import { NamedFiles } from "./named-files.js";
 import { listNearby, nearbyRoots } from "./nearby-files.js";
 import { runsStoredModules } from "./python-files.js";
 import { type MapSettings, mapSettings } from "./settings.js";
-import { lookAtToday } from "./today.js";
+import { isProgramAsPlanned, lookAtToday } from "./today.js";
 
 interface FilesRequest {
   readonly map: MapInFolder;
@@ -129,6 +130,7 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
   const isIgnored = ignoreMatcher(map.options.ignore ?? run.ignore, cwd);
   const storedModules = runsStoredModules(map) ? new Map(record.watched?.sources) : undefined;
   const observedSinceMs = record.watched?.observedSinceMs ?? Infinity;
+  const today = lookAtToday({ survey, record, settings, storedModules });
   let nearby: { readonly listing: Listing | undefined } | undefined;
   let namedPaths: ReadonlySet<string> | undefined;
   return {
@@ -147,14 +149,17 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
     earlierUntil: run.code.length === 0 ? -1 : lastEarlierRevision(run),
     wasObserved: ({ revision, endedMs }) =>
       !earlierGaps.has(revision) && endedMs >= observedSinceMs,
-    today: lookAtToday({ survey, record, settings, storedModules }),
+    today,
+    areEditsHarmless: new ModuleEdits({ map, paths, record, code, observations, today })
+      .areHarmless,
+    isProgramAsPlanned: (name, revision) =>
+      isProgramAsPlanned(name, settings, record.revisions.get(revision)),
     settings: settings.entries,
     listing() {
       nearby ??= { listing: listNearby(nearbyRoots(map, code.folders), { paths, cwd, isIgnored }) };
       return nearby.listing;
     },
-    // The hash of a JavaScript function covers its modules. That of a Python function covers only its scripts.
-    scripts: new Set([...code.scripts, ...code.modules.filter((path) => !path.endsWith(".py"))]),
+    scripts: new Set(hashedFiles(code)),
     codeData: new Set(code.data),
     isKnownInput(path) {
       namedPaths ??= new Set([...named.groups].flatMap(({ files }) => files));

@@ -90,6 +90,12 @@ async function pythonCode({ target, keywords }: PythonFunctionInfo): Promise<Cod
   return { ...framesToCode(identity.frames), frames: stored.frames };
 }
 
+/** The hash of a Python function that is sent as the text of a module, without that text. */
+export async function hashWithoutText({ target, keywords }: PythonFunctionInfo): Promise<string> {
+  const emptied = target.type === "source" && { ...target, source: { ...target.source, text: "" } };
+  return (await pythonCode({ target: emptied || target, keywords })).hash;
+}
+
 const encodeParts = (parts: PickledFunction["parts"]) =>
   encodeValue(Object.entries(parts).sort(), { refOf });
 

@@ -1,6 +1,15 @@
 // Answers a plan's questions about the present state of files, variables and software.
+import { delimiter, dirname } from "node:path";
 import { currentValue, findProgram, variableState } from "@acme/calls";
-import { absentFile, type FileRecord, type FileSurvey, type Today, visibleNames } from "@acme/runs";
+import {
+  absentFile,
+  type FileRecord,
+  type FileSurvey,
+  type RevisionRecord,
+  type Today,
+  visibleNames,
+} from "@acme/runs";
+import { tryLstat } from "@acme/runtime/files";
 import { getOrInsert } from "@acme/runtime/values";
 import type { MapSettings } from "./settings.js";
 
@@ -10,6 +19,20 @@ interface TodaySources {
   readonly settings: MapSettings;
   /** The hashes of the stored modules, if calls run those and not the files. */
   readonly storedModules: ReadonlyMap<string, string> | undefined;
+}
+
+/** Whether today's PATH led to the same program when a revision was planned, whatever its calls ran. */
+export function isProgramAsPlanned(
+  name: string,
+  { searchPath }: MapSettings,
+  { searched }: Pick<RevisionRecord, "searched"> = {},
+): boolean {
+  const path = searched?.path === searchPath ? findProgram(name, searchPath ?? "") : undefined;
+  if (path === undefined || searched === undefined) return false;
+  // A link on the way may lead elsewhere by now.
+  const isDirect = searched.path.split(delimiter).includes(dirname(path));
+  const isOld = (one: string) => (tryLstat(one)?.ctimeMs ?? Infinity) < searched.atMs;
+  return isDirect && [path, dirname(path), dirname(dirname(path))].every(isOld);
 }
 
 export function lookAtToday({ survey, record, settings, storedModules }: TodaySources): Today {

@@ -6,10 +6,12 @@ import { rename } from "node:fs/promises";
 import { basename } from "node:path";
 import {
   acceptPlan,
+  deleteReplaced,
   dropObjects,
   Journal,
   mergeObservations,
   onlyInContainer,
+  restoreResults,
   type StoredResult,
   type StoredRun,
   secureResults,
@@ -59,8 +61,13 @@ export async function acceptRun(
     if (planned !== undefined) {
       const { code, inputs } = planned;
       await mergeObservations(owner, nextRun.paths, files.ownerObservations);
-      const records = { code, inputs, sources: files.sources, files: files.record };
+      const records = { code, inputs, ...files.texts, files: files.record };
       await acceptPlan(owner, { before: state.storedRun, next: nextRun, ...records });
+      const { restored } = planned.compared.plan;
+      await restoreResults(restored, { state, journal, next: nextRun, results });
+      state.replaced.prune();
+      if (nextRun.run.output === "packed" && state.replaced.isTooLarge)
+        await deleteReplaced(owner, nextRun);
       await storeRequests(owner, nextRun, planned.requests);
       if (planned.objectFiles !== undefined)
         await dropObjects(owner, nextRun.paths, planned.objectFiles);

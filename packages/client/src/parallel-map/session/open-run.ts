@@ -21,6 +21,7 @@ import {
   removeIfEmpty,
   removeRecords,
   removeTemporaries,
+  restoredResult,
   type StoredResult,
   type StoredRun,
   taskIdAt,
@@ -108,7 +109,11 @@ async function openWithNewPlan(
   if (!isSettled && copiesResults(map, storedRun, proposal.calls)) {
     // Verify every result file, so that a damaged file is not copied over a good result in the container.
     const calls = await loadAllCalls(state, -1);
-    proposal = { ...proposal, calls, compared: { ...compared, plan: compared.planFor(calls) } };
+    proposal = {
+      ...proposal,
+      calls,
+      compared: { ...compared, plan: await compared.planFor(calls) },
+    };
   }
   const isContainerComplete = isComplete(proposal) && (await holdsAllResults(state));
   const next = nextRun(map, packed, proposal, isContainerComplete);
@@ -117,8 +122,11 @@ async function openWithNewPlan(
   const kept = new Map<number, StoredResult>();
   for (let at = 0; newestById.size > 0 && at < (next.run.count ?? state.count); at++) {
     const id = taskIdAt(next.calls, at);
-    const result = pending.has(id) ? undefined : newestById.get(id);
-    if (result !== undefined) kept.set(at, result);
+    const restored = proposal.compared.plan.restored.get(id);
+    const result = restored
+      ? restoredResult(restored, newestById.get(id), state, next)
+      : !pending.has(id) && newestById.get(id);
+    if (result) kept.set(at, result);
   }
   const { calls } = proposal;
   const packedPlan = { ...packed, compared: proposal.compared };

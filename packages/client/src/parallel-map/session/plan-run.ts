@@ -223,6 +223,15 @@ export function needsRevision({ state, calls, compared }: ProposedPlan): boolean
   return compared.calls.isRevised || compared.plan.isRevised || migrates || replacesLost;
 }
 
+function equalVersions({ versions, plan, code, files }: Comparison): string[] {
+  const { version } = code.ofPlan;
+  const isEqual = ([revision, codeHash]: Comparison["versions"][number]) =>
+    codeHash !== version &&
+    plan.keptRevisions.has(revision) &&
+    files.evidence.areEditsHarmless(codeHash, version, revision);
+  return [...new Set(versions.filter(isEqual).map(([, codeHash]) => codeHash))];
+}
+
 /**
  * Returns the run as it will be once the plan is accepted.
  *
@@ -249,11 +258,12 @@ export function nextRun(
     fsync: storedRunFile.fsync && (map.options.fsync ?? true),
     place: placeOf(map.cwd, paths.folder),
     ...(target && { pythonFile: sourceFile(target) }),
-    code: compared.code.versions(revision),
+    code: compared.code.versions(revision, equalVersions(compared)),
     ignore: ignorePatterns(map, storedRunFile),
   };
   const { ids, keys, removed } = compared.calls;
-  const { pending, forced } = compared.plan;
+  const { restored, forced } = compared.plan;
+  const pending = [...compared.plan.pending, ...restored.keys()];
   const isNew = storedRunFile.code.length === 0;
   const revisedCalls = { ids, keys, removed, ...(isRevised && { pending, forced }) };
   const isGuest = paths.records !== mainRecords(paths.folder);

@@ -12,6 +12,7 @@ import {
   type ContainerContent,
   callsIn,
   dropCopied,
+  ensureRoomForRecords,
   FolderWatch,
   gitAttributes,
   givenFolder,
@@ -59,6 +60,7 @@ import { damageWarnings, fileCountWarnings, RunFileWriter } from "./run-warnings
 import { SessionContainer } from "./session-container.js";
 import { hashLocally, type SessionFiles } from "./session-files.js";
 import { doneEntry, failedEntry, ProvenanceWriter } from "./session-records.js";
+import { SessionRoom } from "./session-room.js";
 import { readSessionSetup, type SessionSetup } from "./session-setup.js";
 
 /** How a session ended. With `done` and `recordFailure`, every call has finished. */
@@ -79,6 +81,7 @@ export class RunSession {
   readonly keptCount: number;
   readonly files: SessionFiles;
   readonly container: SessionContainer;
+  readonly room: SessionRoom;
   readonly usages = new CallUsages();
   /** The stored result of each successful call, by position. */
   readonly done = new Map<number, WrittenResult>();
@@ -111,6 +114,7 @@ export class RunSession {
     this.skipped = skippedCalls(map, kept);
     this.settled = settledCalls(this.done, this.skipped);
     this.files = setup.files;
+    this.room = new SessionRoom(run);
     this.#runFile = new RunFileWriter(storedRun, setup.warnings, run.owner);
     this.#shownWarnings = new Set(map.options.inputWarnings);
     this.#watch = new FolderWatch(run.owner);
@@ -125,10 +129,17 @@ export class RunSession {
     this.origin = { runId, codeHash, fsync: map.options.fsync ?? fsync, seed };
     const inputs = argumentColumns(map.inputs);
     const taken = inputs === undefined ? new TakenArguments(map.inputs, setup.taken) : undefined;
-    const { usages, done } = this;
+    const { usages, done, room } = this;
     this.#columns = inputs;
     this.#arguments = taken;
-    this.container = new SessionContainer(map, run, { attributes, usages, done, taken, inputs });
+    this.container = new SessionContainer(map, run, {
+      attributes,
+      usages,
+      done,
+      taken,
+      inputs,
+      room,
+    });
   }
 
   /**
@@ -185,11 +196,11 @@ export class RunSession {
 
   async #acceptRun(): Promise<void> {
     const { storedRun, kept } = this.#run;
-    this.#accepted = await acceptRun(
-      this.#run,
-      { ...storedRun, run: this.#runFile.run },
-      this.files,
-    );
+    const { restored } = this.#run.planned?.compared.plan ?? {};
+    const accept = () => acceptRun(this.#run, { ...storedRun, run: this.#runFile.run }, this.files);
+    // Making room would delete the results that the plan restores.
+    this.#accepted = await (restored?.size ? accept() : this.room.write(accept));
+    for (const id of restored?.keys() ?? []) this.#errors.remove(id);
     this.#watch.add(storedRun.paths.payload);
     // Refresh the results, since files restored from the container have new checksums.
     for (const at of kept.keys()) {
@@ -319,9 +330,9 @@ export class RunSession {
     const i = taskIdAt(this.calls, index);
     const { revision = 0 } = this.#run.storedRun.run;
     const entry = doneEntry({ id: i, codeHash: this.origin.codeHash, revision }, written, details);
-    const olderParts = this.#accepted?.results.get(i)?.written.apart ?? [];
+    const older = this.#accepted?.results.get(i)?.entry;
     if (paths.written === paths.payload) this.#journal.add(entry);
-    else promote(paths, this.#journal, { folder: paths.written, entry, olderParts });
+    else promote(this.#run.state, this.#journal, { folder: paths.written, entry, older });
     this.usages.set(i, entry);
     this.#errors.remove(i);
     done.set(index, this.container.add(index, written));
@@ -394,6 +405,7 @@ export class RunSession {
     try {
       if (!this.lost.aborted) {
         await this.accept();
+        await ensureRoomForRecords(this.paths);
         // Collect late results only if a container must list them. Otherwise their files are enough.
         if (continues && (kind === "files" || kind === "packed")) {
           await collectLateResults(this.#run.storedRun, this.done, (i, late) =>

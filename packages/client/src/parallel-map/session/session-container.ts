@@ -23,6 +23,7 @@ import { storageLimits } from "@acme/runs/limits";
 import type { CallUsages } from "../report/call-usages.js";
 import { deletesPayload, type OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
+import type { SessionRoom } from "./session-room.js";
 
 /** What a container is made from, besides the run. */
 interface ContainerSources {
@@ -33,6 +34,7 @@ interface ContainerSources {
   /** The arguments read so far, if the inputs are lazy. */
   readonly taken: TakenArguments | undefined;
   readonly inputs: ContainerContent["inputs"];
+  readonly room: SessionRoom;
 }
 
 export class SessionContainer {
@@ -45,6 +47,7 @@ export class SessionContainer {
   /** Whether the per-call files are deleted once the container holds all results. */
   readonly replacesFiles: boolean;
   readonly #run: OwnedRun;
+  readonly #room: SessionRoom;
   readonly #done: ContainerSources["done"];
   readonly #consumedArguments: ContainerSources["taken"];
   #content: ContainerContent;
@@ -77,6 +80,7 @@ export class SessionContainer {
     const earlyFields = new EarlyFields(paths.payload, { copiesLarge: !isLinked });
     this.#content = { ...content, early, earlyFields };
     this.#run = run;
+    this.#room = contents.room;
     this.#done = contents.done;
     this.#consumedArguments = contents.taken;
     this.replacesFiles = deletesPayload(map, run.storedRun.run);
@@ -104,7 +108,8 @@ export class SessionContainer {
     if (this.#content.kind !== "files" || this.#run.isContainerComplete) return;
     if (!this.#run.isNew) {
       await startRecorded;
-      return linkResults(this.#currentContent(this.#content.count || callsIn(this.#done)));
+      const content = this.#currentContent(this.#content.count || callsIn(this.#done));
+      return this.#room.write(() => linkResults(content));
     }
     await beginContainer(this.#content, startRecorded);
     this.wasCreatedHere = true;
@@ -153,8 +158,8 @@ export class SessionContainer {
     if (!isContainerComplete && !isSettled) {
       await syncFolder(paths.payload);
       if (content.kind !== "serialized") {
-        const holds = this.replacesFiles;
-        const endResult = await endContainer({ ...content, results, early }, { holds });
+        const options = { holds: this.replacesFiles, withRoom: this.#room.write };
+        const endResult = await endContainer({ ...content, results, early }, options);
         isWhole = endResult.isWhole;
         this.linkReason = endResult.linkedBecause;
       }

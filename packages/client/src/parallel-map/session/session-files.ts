@@ -12,6 +12,7 @@ import {
   isOlderRun,
   type MatchedCalls,
   mergeObservations,
+  type Observations,
   type ObservedLine,
   plan,
   type ResultInfo,
@@ -21,6 +22,7 @@ import {
   type Source,
   snapshotOf,
   storedSource,
+  storeSources,
   taskIdAt,
 } from "@acme/runs";
 import type { Client } from "../../client.js";
@@ -28,20 +30,14 @@ import { commandSpec } from "../../command/command.js";
 import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { displayPath } from "../rerun/call-files.js";
 import { commandCodeFiles } from "../rerun/code-files.js";
-import type { Comparison } from "../rerun/compare-run.js";
 import { listNearby, nearbyRoots } from "../rerun/nearby-files.js";
-import {
-  entriesPerCall,
-  expectedGap,
-  gapOfAllCalls,
-  isObservationOn,
-  runsOnDask,
-} from "../rerun/observation.js";
+import { entriesPerCall, expectedGap, isObservationOn, runsOnDask } from "../rerun/observation.js";
 import { runsStoredModules } from "../rerun/python-files.js";
 import { spellChoices } from "../rerun/refusal.js";
 import { ignoreMatcher, inspectFiles, type RunFiles } from "../rerun/run-files.js";
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
+import { recordPlan, textsToKeep } from "./record-plan.js";
 
 /** Hashes files one at a time in this process. */
 export const hashLocally: HashFiles = async (paths) => {
@@ -64,48 +60,6 @@ export const hashOnWorkers =
 
 const storedSources = ({ paths }: OwnedRun["storedRun"], { watched }: FileRecord): Source[] =>
   (watched?.sources ?? []).map(([path, sha256]) => storedSource(paths, path, sha256));
-
-/** Records the versions, settings and acceptances of a plan. */
-function recordPlan(map: MapOnDisk, compared: Comparison, revision: number): void {
-  const { record, files, codeFiles, plan: planned, results } = compared;
-  const { survey, evidence } = files;
-  const { update, isRepeat, acceptNewCode, acceptChanges } = map.options.resume ?? {};
-  const acceptVersion = (path: string) =>
-    record.table.accept(path, evidence.today.file(path), revision);
-  for (const path of planned.newVersions) acceptVersion(path);
-  for (const path of codeFiles.scripts) {
-    const [latest, now] = [record.table.latest(path), survey.present.get(path)];
-    if (now !== undefined && !(latest && hasSameContent(latest, now))) acceptVersion(path);
-  }
-  const replacesOldCode = update && !isRepeat && !acceptNewCode;
-  record.acceptances = [
-    ...record.acceptances.filter(({ untilUpdate }) => !(untilUpdate && replacesOldCode)),
-    ...planned.acceptances.map((one) => ({ ...one, revision })),
-  ];
-  const at = new Date().toISOString();
-  record.accepted = [
-    ...record.accepted,
-    ...Array.from(planned.accepted, ([change, calls]) => ({ at, change, calls })),
-  ];
-  const { inputFiles = acceptChanges ? record.inputFiles.map(([path]) => path) : undefined } =
-    map.options;
-  if (inputFiles !== undefined || compared.calls.isRevised)
-    record.inputFiles = (inputFiles ?? []).map((path) => [path, survey.hashOf(path) ?? ""]);
-  const inUse = new Set(
-    Array.from(results.values(), (one) => Math.max(one.revision, evidence.earlierUntil)),
-  );
-  for (const one of record.revisions.values()) {
-    // The list of changed files tells the next snapshot which files the calls keep rewriting.
-    const snapshot = one.snapshot && { files: [], changed: one.snapshot.changed };
-    if (!inUse.has(one.revision)) record.revisions.set(one.revision, { ...one, snapshot });
-  }
-  if (planned.pending.length > 0 || map.inputs.isLazy)
-    record.revisions.set(revision, {
-      revision,
-      settings: evidence.settings,
-      gap: gapOfAllCalls(map),
-    });
-}
 
 export class SessionFiles {
   readonly record: FileRecord;
@@ -170,6 +124,14 @@ export class SessionFiles {
       sources: runsOnDask(map) ? [] : sources.map(({ path, sha256 }) => [path, sha256]),
     };
     return new SessionFiles(map, run, record, sources);
+  }
+
+  /** The module texts to store with the plan, and those of earlier plans that stay. */
+  get texts(): { sources: readonly Source[]; earlierTexts: ReadonlySet<string> } {
+    const { compared } = this.#run.planned ?? {};
+    const main = compared?.codeFiles.mainSource;
+    const earlierTexts = compared ? textsToKeep(compared) : new Set<string>();
+    return { sources: main ? [...this.sources, main] : this.sources, earlierTexts };
   }
 
   /** The rules for observing calls on workers. Undefined on Dask's workers, and for a run that 0.2 has detached. */
@@ -299,12 +261,14 @@ export class SessionFiles {
     // Ignore write errors, since a full disk is reported when a result cannot be written.
     await mergeObservations(owner, storedRun.paths, unrecorded).catch(() => undefined);
     await this.save().catch(() => undefined);
+    await this.#storeFoundModules(evidence.observations).catch(() => undefined);
     const { revision = 0, code } = storedRun.run;
     const { blocking, blockingCode, doubtful } = plan(
       {
         revision,
         accepted: storedRun.calls,
         hasNoFileTable: false,
+        replaced: new Map(),
         results: this.#keyByTaskId(results),
         evidence,
       },
@@ -339,6 +303,17 @@ export class SessionFiles {
       ...warn("outdated", new Map([...blockingCode, ...blocking]), update),
       ...warn("doubtful", doubtful, redoDoubtful),
     ];
+  }
+
+  /** Stores the modules that only calls have found, so that a later edit can be compared with them. */
+  #storeFoundModules(observations: Observations): Promise<void> {
+    const { run, paths } = this.#run.storedRun;
+    const stored = new Set(this.record.watched?.sources.map(([, sha256]) => sha256));
+    const found = observations.modulesOf(run.revision ?? 0).filter(([, one]) => !stored.has(one));
+    return storeSources(
+      paths,
+      found.flatMap(([path]) => readSource(path) ?? []),
+    );
   }
 
   /**

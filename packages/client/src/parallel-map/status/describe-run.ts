@@ -88,6 +88,8 @@ export interface RunDescription {
   }[];
   /** Total size of all result files in bytes, including the container. */
   readonly bytes: number;
+  /** Number and size of the results that updates have replaced, and that are kept in case an edit is undone. */
+  readonly earlierVersions: { readonly results: number; readonly bytes: number };
   /** Path of the HDF5 container; null if there is none. */
   readonly container: string | null;
   /** Whether the container holds the results (true) or links to the per-call files (false); null if there is none. */
@@ -189,6 +191,7 @@ export async function describeCalls(
       : null,
     advice: await resourceAdvice(state, callStates, indices, frontend),
     bytes: fileResults.reduce((sum, { written }) => sum + written.bytes, contents?.bytes ?? 0),
+    earlierVersions: state.replaced.size,
     container: contents === undefined ? null : paths.container,
     holdsResults: contents === undefined ? null : !refersToFiles(contents),
     lost: contents && refersToFiles(contents) ? lostCalls.length : 0,
@@ -259,7 +262,8 @@ export function warnedLines(
 
 function countOfEarlierCode(results: readonly StoredResult[], { run }: StoredRun): number {
   const earlierHashes = new Set(run.code.map(({ sha256 }) => sha256));
-  earlierHashes.delete(run.code.at(-1)?.sha256 ?? "");
+  const { sha256 = "", equals = [] } = run.code.at(-1) ?? {};
+  for (const one of [sha256, ...equals]) earlierHashes.delete(one);
   return results.filter(({ codeHash }) => earlierHashes.has(codeHash)).length;
 }
 

@@ -1,0 +1,78 @@
+// Brings the record of a run's dependencies up to date with a plan, and drops what no result needs any more.
+
+import { hasSameContent } from "@acme/runs";
+import type { Comparison } from "../rerun/compare-run.js";
+import { gapOfAllCalls } from "../rerun/observation.js";
+import type { MapOnDisk } from "./plan-run.js";
+
+/** Records the versions, settings and acceptances of a plan. */
+export function recordPlan(map: MapOnDisk, compared: Comparison, revision: number): void {
+  const { record, files, codeFiles, plan: planned, versions } = compared;
+  const { survey, evidence } = files;
+  const { searchPath } = files.settings;
+  const { update, isRepeat, acceptNewCode, acceptChanges } = map.options.resume ?? {};
+  const acceptVersion = (path: string) =>
+    record.table.accept(path, evidence.today.file(path), revision);
+  for (const path of planned.newVersions) acceptVersion(path);
+  for (const path of codeFiles.scripts) {
+    const [latest, now] = [record.table.latest(path), survey.present.get(path)];
+    if (now !== undefined && !(latest && hasSameContent(latest, now))) acceptVersion(path);
+  }
+  const replacesOldCode = update && !isRepeat && !acceptNewCode;
+  record.acceptances = [
+    ...record.acceptances.filter(({ untilUpdate }) => !(untilUpdate && replacesOldCode)),
+    ...planned.acceptances.map((one) => ({ ...one, revision })),
+  ];
+  const at = new Date().toISOString();
+  record.accepted = [
+    ...record.accepted,
+    ...Array.from(planned.accepted, ([change, calls]) => ({ at, change, calls })),
+  ];
+  const { inputFiles = acceptChanges ? record.inputFiles.map(([path]) => path) : undefined } =
+    map.options;
+  if (inputFiles !== undefined || compared.calls.isRevised)
+    record.inputFiles = (inputFiles ?? []).map((path) => [path, survey.hashOf(path) ?? ""]);
+  const codes = new Set(codesInUse(compared).map(([, codeHash]) => codeHash));
+  for (const codeHash of record.codes.keys())
+    if (!codes.has(codeHash)) record.codes.delete(codeHash);
+  const inUse = new Set(versions.map(([one]) => Math.max(one, evidence.earlierUntil)));
+  for (const one of record.revisions.values()) {
+    // The list of changed files tells the next snapshot which files the calls keep rewriting.
+    const snapshot = one.snapshot && { files: [], changed: one.snapshot.changed };
+    if (!inUse.has(one.revision)) record.revisions.set(one.revision, { ...one, snapshot });
+  }
+  if (planned.pending.length > 0 || map.inputs.isLazy)
+    record.revisions.set(revision, {
+      revision,
+      settings: evidence.settings,
+      searched:
+        searchPath === undefined ? undefined : { path: searchPath, atMs: compared.lookedMs },
+      gap: gapOfAllCalls(map),
+    });
+}
+
+/** The versions of the code that a later plan may compare with its own: of results, outputs and acceptances. */
+function codesInUse({ versions, code, record, files }: Comparison): Comparison["versions"] {
+  const { observations, codeAt } = files.evidence;
+  const writers = [...observations.outputs.values()].flatMap((one) => one.writers);
+  const ofOutputs = new Set(writers.map(({ attempt }) => attempt.revision));
+  const accepted = record.acceptances.flatMap(({ revision, states }) =>
+    states.flatMap(([kind, , state]) => (kind === "version" ? [[revision, state] as const] : [])),
+  );
+  return [
+    ...versions,
+    ...accepted,
+    ...Array.from(ofOutputs, (revision) => [revision, codeAt(revision) ?? ""] as const),
+    [-1, code.ofPlan.version],
+  ];
+}
+
+/** The hashes of the module texts of those versions. */
+export function textsToKeep(compared: Comparison): Set<string> {
+  const { record, files } = compared;
+  const modules = codesInUse(compared).flatMap(([revision, codeHash]) => [
+    ...(record.codes.get(codeHash)?.modules ?? []),
+    ...files.evidence.observations.modulesOf(revision),
+  ]);
+  return new Set(modules.map(([, sha256]) => sha256));
+}

@@ -1,0 +1,50 @@
+// The outline of a Python or JavaScript module: its top-level parts without comments and layout, and what each
+// refers to. `outline.py` and `outlineModule` make them, and `hasSameMeaning` compares them.
+
+/** What else than its behaviour code may learn of a function or module. */
+export type CodeAspect = "types" | "docs" | "text";
+
+/** One top-level statement, or one name that a statement imports or exports. Empty fields may be missing. */
+export interface CodePart {
+  /** A hash of what it does. */
+  readonly code: string;
+  /** Hashes of its type hints and of its docstrings, which count only where they are read. */
+  readonly types?: string;
+  readonly docs?: string;
+  /** The name that it defines. */
+  readonly name?: string;
+  /** Whether defining that name is its only effect, as for a function without decorators. */
+  readonly isPlain?: boolean;
+  /** Whether it is handed to a decorator that may read its hints and docstrings. */
+  readonly isInspected?: boolean;
+  /** For an imported name, the name in the module that it comes from. */
+  readonly imports?: string;
+  /** The variables, attributes and modules that it names, and those that only its type hints name. */
+  readonly names?: readonly string[];
+  readonly typeNames?: readonly string[];
+  /** The functions and modules that it uses as values, rather than to call them or take an attribute. */
+  readonly passed?: readonly string[];
+  /** The modules whose names it goes through, or takes in with `*`. */
+  readonly listed?: readonly ModuleName[];
+  readonly stars?: readonly ModuleName[];
+  /** The modules in which it looks up computed names, and regular expressions for those. */
+  readonly lookups?: readonly (readonly [module: ModuleName, pattern: string])[];
+  /** Whether it may get hold of any module, as `import_module` does. */
+  readonly loadsModules?: boolean;
+  /** The values that it turns into text, which for a JavaScript function is its source. */
+  readonly printed?: readonly string[];
+  /** What it reads of all modules. */
+  readonly reads?: readonly CodeAspect[];
+}
+
+/**
+ * The last name of a module, without its extension. `""` is the part's own module, `"*"` is every module, and
+ * `"?"` is an object that may be a module if any part loads modules.
+ */
+export type ModuleName = string;
+
+/**
+ * What calls were seen to do with a module, or with one of its top-level names. `listed` means that its names
+ * were enumerated. The name is empty for the module itself, and `*` if it is not known which functions ran.
+ */
+export type CodeUse = readonly [path: string, use: "ran" | "listed" | CodeAspect, name: string];

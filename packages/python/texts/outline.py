@@ -1,0 +1,375 @@
+"""Reduces modules to the parts that ``code-outline.ts`` describes, without running them."""
+
+from __future__ import annotations
+
+import ast
+import base64
+import hashlib
+import json
+import re
+import warnings
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+Part = dict[str, Any]
+FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
+#: Expressions that may have an effect when a definition evaluates them.
+EFFECTS = (ast.Call, ast.NamedExpr, ast.Await, ast.Starred, ast.comprehension)
+#: Importing a name from these has no effect.
+TYPE_MODULES = {"typing", "typing_extensions", "collections.abc", "numpy.typing"}
+#: The decorators that read hints and docstrings only to copy them, or through ``inspect``.
+PLAIN_DECORATORS = {
+    *("staticmethod", "classmethod", "property", "setter", "deleter", "cached_property"),
+    *("abstractmethod", "cache", "lru_cache", "wraps", "contextmanager", "total_ordering"),
+    *("dataclass", "overload", "override", "final", "jit", "njit", "no_grad", "inference_mode"),
+}
+#: The attributes that tell of code without going through the functions that ``code_use.py`` wraps.
+READERS = {
+    "__doc__": "docs",
+    **dict.fromkeys(("__annotations__", "__annotate__"), "types"),
+    **dict.fromkeys(("f_lineno", "co_firstlineno", "linecache", "get_source"), "text"),
+}
+LOADERS = {"import_module", "__import__", "module_from_spec", "getmodule", "resolve_name"}
+#: These give the names of a module that the code does not name.
+NAMESPACES = {"__globals__", "f_globals", "run_module", "run_path", "__all__"}
+LISTERS = {"dir", "vars", "getmembers", "__dict__"}
+GETTERS = {"getattr", "hasattr"}
+#: A text names what it is, as ``"models:fit"`` does, and what it calls, as a formula does.
+_REFERENCE = re.compile(r"[\w.:]+")
+_CALLED = re.compile(r"\w+(?=\s*\()|(?<=@)\w+")
+
+
+def serve(wire: Any) -> None:
+    """Answers with the parts of each text, and the part for code that has only these names."""
+    request = json.loads(wire.requests.read().decode())
+    outlines = [outline(base64.b64decode(text)) for text in request["texts"]]
+    answer = json.dumps({"outlines": outlines, "root": part_with_names(request["names"])})
+    wire.answers.write(f"\n{answer}\n".encode())
+    wire.answers.flush()
+
+
+def outline(text: bytes) -> list[Part] | None:
+    """Returns None for a text that this Python cannot compile."""
+    try:
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore")
+            tree = ast.parse(text)
+            # The parser accepts some mistakes, such as a repeated parameter.
+            compile(tree, "<module>", "exec", dont_inherit=True)
+        return list(Module(tree).parts())
+    except (SyntaxError, ValueError, RecursionError):
+        return None
+
+
+def part_with_names(names: list[str]) -> Part:
+    """Stands for the code of a notebook, which may hold any of the user's modules in a variable."""
+    known = set(names)
+    is_listing = not known.isdisjoint({*LISTERS, *NAMESPACES, "eval", "exec"})
+    return {
+        "code": "",
+        "names": names,
+        "reads": [aspect for name, aspect in READERS.items() if name in known],
+        "listed": ["*"] * is_listing,
+        "lookups": [] if known.isdisjoint(GETTERS) else [["*", ".*"]],
+        "loadsModules": not known.isdisjoint(LOADERS),
+    }
+
+
+class Module:
+    def __init__(self, tree: ast.Module) -> None:
+        self._tree = tree
+        aliases = [one for one in ast.walk(tree) if isinstance(one, ast.alias)]
+        self._has_star = any(one.name == "*" for one in aliases)
+        #: The last part of each imported name, by the variable that it is bound to.
+        self.imported = {_bound_by(one): _original_of(one) for one in aliases}
+        self._defined = {one.name for one in tree.body if isinstance(one, FUNCTIONS)}
+
+    def is_known(self, node: ast.AST) -> bool:
+        """Whether an expression may name a module or a top-level function."""
+        while isinstance(node, ast.Attribute):
+            node = node.value
+        if not isinstance(node, ast.Name):
+            return False
+        return self._has_star or node.id in self.imported or node.id in self._defined
+
+    def parts(self) -> Iterator[Part]:
+        if (docstring := _take_docstring(self._tree)) is not None:
+            yield {"code": _digest([docstring]), "name": "__doc__", "isPlain": True}
+        for node in self._tree.body:
+            if isinstance(node, ast.ImportFrom) and node.names[0].name != "*":
+                yield from _imported_names(node)
+            elif (exported := _exported_names(node)) is not None:
+                yield {"code": "__all__"}
+                yield from ({"code": "__all__", "name": one, "isPlain": True} for one in exported)
+            elif not _is_for_type_checkers(node):
+                yield self._part_of(node)
+
+    def _part_of(self, node: ast.stmt) -> Part:
+        stripper = _Stripper()
+        holder = stripper.visit(ast.Module([node], []))
+        references = _References(self)
+        references.visit(holder)
+        part = {
+            "code": _digest(map(ast.dump, holder.body)),
+            "types": _digest(f"{place} {ast.dump(hint)}" for place, hint in stripper.hints),
+            "docs": _digest(stripper.docstrings),
+            "isInspected": stripper.is_inspected,
+            "typeNames": sorted({name for _, hint in stripper.hints for name in _names_in(hint)}),
+            **references.fields(),
+        }
+        if isinstance(node, (*FUNCTIONS, ast.ClassDef)):
+            part.update(name=node.name, isPlain=_is_plain(node))
+        return {key: value for key, value in part.items() if value or key == "code"}
+
+
+def _imported_names(node: ast.ImportFrom) -> Iterator[Part]:
+    source = "." * node.level + (node.module or "")
+    is_of_types = source in TYPE_MODULES
+    if not is_of_types:
+        yield {"code": f"import {source}", "names": source.split(".")}
+    for alias in node.names:
+        part = {"code": f"{source} {alias.name}", "name": _bound_by(alias), "isPlain": True}
+        yield part if is_of_types else {**part, "imports": alias.name, "names": [alias.name]}
+
+
+def _exported_names(node: ast.stmt) -> list[str] | None:
+    """The entries of an assignment to ``__all__``, if they are all literal."""
+    if not isinstance(node, ast.Assign) or list(map(_last_name, node.targets)) != ["__all__"]:
+        return None
+    if not isinstance(node.value, (ast.List, ast.Tuple)):
+        return None
+    names = [_text_of(one) for one in node.value.elts]
+    return sorted(filter(None, names)) if all(names) else None
+
+
+def _is_for_type_checkers(node: ast.stmt) -> bool:
+    return isinstance(node, ast.If) and _last_name(node.test) == "TYPE_CHECKING" and not node.orelse
+
+
+def _is_plain(node: ast.AST) -> bool:
+    """Whether a definition has no effect. Python itself calls a module's ``__getattr__``."""
+    if not isinstance(node, FUNCTIONS) or node.decorator_list or node.name.endswith("__"):
+        return False
+    return not any(_has_effect(one) for one in (node.args, node.returns) if one is not None)
+
+
+def _has_effect(node: ast.AST) -> bool:
+    return any(isinstance(one, EFFECTS) for one in ast.walk(node))
+
+
+class _Stripper(ast.NodeTransformer):
+    """Takes the docstrings and type hints out of a tree. The fields of classes keep theirs."""
+
+    def __init__(self) -> None:
+        self.hints: list[tuple[str, ast.expr]] = []
+        self.docstrings: list[str] = []
+        self.is_inspected = False
+        self._definitions: list[Any] = []
+
+    def _take_hint(self, place: str, hint: ast.expr | None) -> ast.expr | None:
+        if hint is None or _has_effect(hint):
+            return hint
+        self.hints.append((self._place(place), hint))
+        return None
+
+    def _place(self, name: str) -> str:
+        return ".".join([*(one.name for one in self._definitions), name])
+
+    def _definition(self, node: Any) -> ast.AST:
+        names = (_last_name(getattr(one, "func", one)) for one in node.decorator_list)
+        self.is_inspected |= not PLAIN_DECORATORS.issuperset(names)
+        self._definitions.append(node)
+        if isinstance(node, FUNCTIONS):
+            node.returns = self._take_hint("return", node.returns)
+        # pydantic puts the docstring of a model into its schema.
+        has_fields = any(isinstance(one, ast.AnnAssign) for one in node.body)
+        is_model = isinstance(node, ast.ClassDef) and node.bases and has_fields
+        if not is_model and (docstring := _take_docstring(node)) is not None:
+            self.docstrings.append(f"{self._place('')} {docstring}")
+        self.generic_visit(node)
+        self._definitions.pop()
+        return node
+
+    visit_FunctionDef = visit_AsyncFunctionDef = visit_ClassDef = _definition
+
+    def visit_arg(self, node: ast.arg) -> ast.AST:
+        node.annotation = self._take_hint(node.arg, node.annotation)
+        return node
+
+    def visit_AnnAssign(self, node: ast.AnnAssign) -> ast.AST:
+        is_field = self._definitions and isinstance(self._definitions[-1], ast.ClassDef)
+        if is_field or node.value is None:
+            return node
+        if self._take_hint(ast.dump(node.target), node.annotation) is not None:
+            return node
+        return ast.Assign([node.target], node.value)
+
+
+class _References(ast.NodeVisitor):
+    """Collects what a statement names, and the ways in which it may reach what it does not name."""
+
+    def __init__(self, module: Module) -> None:
+        self._module = module
+        self._names: set[str] = set()
+        self._passed: set[str] = set()
+        self._listed: set[str] = set()
+        self._stars: set[str] = set()
+        self._reads: set[str] = set()
+        self._lookups: set[tuple[str, str]] = set()
+        self._loads_modules = False
+        #: The expressions that are only called or looked into.
+        self._operands: set[ast.AST] = set()
+        self._function_depth = 0
+
+    def fields(self) -> Part:
+        return {
+            "names": sorted(self._names),
+            "passed": sorted(self._passed),
+            "listed": sorted(self._listed),
+            "stars": sorted(self._stars),
+            "reads": sorted(self._reads),
+            "lookups": sorted(self._lookups),
+            "loadsModules": self._loads_modules,
+        }
+
+    def _target(self, node: ast.expr) -> str | None:
+        """The ``ModuleName`` of an expression, or None if it is no module."""
+        self._operands.add(node)
+        if _is_own_module(node):
+            return ""
+        if self._module.is_known(node) and _last_name(node) in self._module.imported:
+            return self._module.imported[_last_name(node)]
+        if isinstance(node, ast.Attribute) and self._module.is_known(node):
+            return node.attr
+        return None if isinstance(node, ast.Name) and node.id in ("self", "cls") else "?"
+
+    def _list(self, node: ast.expr) -> None:
+        if (target := self._target(node)) is not None:
+            self._listed.add(target)
+
+    def _refer(self, node: ast.Name | ast.Attribute, name: str) -> None:
+        self._names.add(name)
+        if not isinstance(node.ctx, ast.Load):
+            return
+        original = self._module.imported.get(name, name) if isinstance(node, ast.Name) else name
+        self._names.add(original)
+        if node not in self._operands and self._module.is_known(node):
+            self._passed.update((name, original))
+        # A bare `__doc__` is the module's own, which is a part of that name.
+        if original in READERS and (name != "__doc__" or isinstance(node, ast.Attribute)):
+            self._reads.add(READERS[original])
+        if original in NAMESPACES:
+            self._listed.add("*")
+        self._loads_modules |= original in LOADERS
+
+    def visit_Name(self, node: ast.Name) -> None:
+        self._refer(node, node.id)
+        if node.id in ("globals", "eval", "exec"):
+            self._listed.add("")
+
+    def visit_Attribute(self, node: ast.Attribute) -> None:
+        self._refer(node, node.attr)
+        self._operands.add(node.value)
+        if node.attr == "__dict__":
+            self._list(node.value)
+        self._loads_modules |= node.attr == "modules" and _last_name(node.value) == "sys"
+        self.generic_visit(node)
+
+    def visit_Subscript(self, node: ast.Subscript) -> None:
+        if not _is_own_module(node):
+            self.generic_visit(node)
+        elif node not in self._operands:
+            self._listed.add("")
+
+    def visit_Call(self, node: ast.Call) -> None:
+        self._operands.add(node.func)
+        name = _last_name(node.func)
+        if name in GETTERS and len(node.args) >= 2:
+            target = self._target(node.args[0])
+            if target is not None and _text_of(node.args[1]) is None:
+                self._lookups.add((target, _pattern_of(node.args[1])))
+        elif name in LISTERS and node.args:
+            self._list(node.args[0])
+        elif name in ("dir", "vars", "locals") and self._function_depth == 0:
+            self._listed.add("")
+        self.generic_visit(node)
+
+    def visit_Assign(self, node: ast.Assign) -> None:
+        # Copying a docstring, as a decorator does, is no reading.
+        reads = set(self._reads)
+        self.generic_visit(node)
+        if all(_last_name(one) in ("__doc__", "__annotations__") for one in node.targets):
+            self._reads = reads
+
+    def visit_Constant(self, node: ast.Constant) -> None:
+        text = _text_of(node) or ""
+        is_reference = _REFERENCE.fullmatch(text)
+        self._names.update(re.split("[.:]", text) if is_reference else _CALLED.findall(text))
+        if text in READERS:
+            self._reads.add(READERS[text])
+
+    def visit_ImportFrom(self, node: ast.ImportFrom) -> None:
+        self._names.update((node.module or "").split("."))
+        if node.names[0].name == "*":
+            self._stars.add(node.module.rpartition(".")[2] if node.module else "*")
+        self.generic_visit(node)
+
+    def visit_alias(self, node: ast.alias) -> None:
+        self._names.update(node.name.split("."))
+
+    def _function(self, node: ast.AST) -> None:
+        self._function_depth += 1
+        self.generic_visit(node)
+        self._function_depth -= 1
+
+    visit_FunctionDef = visit_AsyncFunctionDef = _function
+
+
+def _pattern_of(node: ast.expr) -> str:
+    """A regular expression for the names that an expression such as ``f"fit_{kind}"`` may give."""
+    if isinstance(node, ast.JoinedStr):
+        return "".join(map(_pattern_of, node.values))
+    if isinstance(node, ast.BinOp) and isinstance(node.op, ast.Add):
+        return _pattern_of(node.left) + _pattern_of(node.right)
+    text = _text_of(node)
+    return text if text is not None and re.fullmatch(r"\w+", text) else ".*"
+
+
+def _is_own_module(node: ast.AST) -> bool:
+    return isinstance(node, ast.Subscript) and (
+        (_last_name(node.value), _last_name(node.slice)) == ("modules", "__name__")
+    )
+
+
+def _take_docstring(node: Any) -> str | None:
+    first = node.body[0] if node.body else None
+    docstring = _text_of(first.value) if isinstance(first, ast.Expr) else None
+    if docstring is not None:
+        del node.body[0]
+    return docstring
+
+
+def _names_in(hint: ast.expr) -> list[str]:
+    texts = (_text_of(one) or _last_name(one) for one in ast.walk(hint))
+    return re.findall(r"\w+", " ".join(texts))
+
+
+def _bound_by(alias: ast.alias) -> str:
+    return alias.asname or alias.name.partition(".")[0]
+
+
+def _original_of(alias: ast.alias) -> str:
+    return alias.name.rpartition(".")[2] if alias.asname else _bound_by(alias)
+
+
+def _last_name(node: ast.AST) -> str:
+    return str(getattr(node, "attr", None) or getattr(node, "id", ""))
+
+
+def _text_of(node: ast.AST) -> str | None:
+    return node.value if isinstance(node, ast.Constant) and isinstance(node.value, str) else None
+
+
+def _digest(texts: Iterable[str]) -> str:
+    text = "\0".join(texts)
+    return text and hashlib.sha256(text.encode(errors="surrogatepass")).hexdigest()[:32]

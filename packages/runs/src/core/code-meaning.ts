@@ -1,0 +1,182 @@
+// Decides whether two versions of the user's modules can give different results.
+//
+// A part of a module counts unless it only defines a name that no call has used and that nothing which counts
+// names. Likewise a module counts unless no call has loaded it and nothing names it. Names are compared without
+// regard to their scope, which can only make more code count.
+//
+// Example: `fit` ran and names `helper`, which Numba has compiled. Both count, with all other statements of their
+// module. `plot` is left out, so it may be added, edited or deleted, until `fit` names it or a call runs it.
+import type { CodeAspect, CodePart, CodeUse, ModuleName } from "@acme/protocol";
+import { addTo } from "@acme/runtime/values";
+
+export interface ModuleOutline {
+  readonly path: string;
+  readonly name: ModuleName;
+  readonly sha256: string;
+  /** Undefined if it could not be parsed. */
+  readonly parts: readonly CodePart[] | undefined;
+}
+
+export interface CodeFacts {
+  /** What the function and its arguments take from the modules. */
+  readonly entries: readonly CodePart[];
+  readonly uses: readonly CodeUse[];
+}
+
+export function hasSameMeaning(
+  before: readonly ModuleOutline[],
+  now: readonly ModuleOutline[],
+  { entries, uses }: CodeFacts,
+): boolean {
+  const facts = { entries, uses: withAllFunctions(uses, before) };
+  return new Reach(before, facts).meaning() === new Reach(now, facts).meaning();
+}
+
+type Placed = readonly [module: ModuleOutline | undefined, part: CodePart];
+
+/** Finds the parts that count, by following names from the entries and from what calls were seen to use. */
+class Reach {
+  readonly #modules: readonly ModuleOutline[];
+  readonly #uses: ReadonlySet<string>;
+  readonly #definitions = new Map<string, Placed[]>();
+  readonly #counting = new Map<CodePart, ModuleOutline | undefined>();
+  readonly #loaded = new Set<ModuleOutline>();
+  readonly #listed = new Set<ModuleOutline>();
+  readonly #names = new Set<string>();
+  readonly #passed = new Set<string>();
+  readonly #reads = new Set<CodeAspect>();
+  readonly #patterns = new Set<string>();
+  #loadsModules = false;
+
+  constructor(modules: readonly ModuleOutline[], { entries, uses }: CodeFacts) {
+    this.#modules = modules;
+    this.#uses = new Set(uses.map((use) => use.join("\0")));
+    for (const module of modules) {
+      for (const part of module.parts ?? [])
+        if (part.name !== undefined) addTo(this.#definitions, part.name, [module, part]);
+    }
+    const used = new Set(uses.map(([path]) => path));
+    for (const module of modules) if (used.has(module.path)) this.#loaded.add(module);
+    for (const part of entries) this.#counting.set(part, undefined);
+    for (let size = -1; size !== this.#size; ) {
+      size = this.#size;
+      for (const [part, module] of this.#counting) this.#follow(module, part);
+      for (const module of modules) this.#visit(module);
+    }
+  }
+
+  get #size(): number {
+    const sets = [this.#counting, this.#loaded, this.#listed, this.#names, this.#passed];
+    return sets.reduce((sum, { size }) => sum + size, this.#reads.size + +this.#loadsModules);
+  }
+
+  #wasUsed({ path }: ModuleOutline, use: CodeUse[1], name = ""): boolean {
+    return this.#uses.has(`${path}\0${use}\0${name}`);
+  }
+
+  #visit(module: ModuleOutline): void {
+    if (this.#names.has(module.name) || this.#names.has("*")) this.#loaded.add(module);
+    if (!this.#loaded.has(module)) return;
+    // What cannot be parsed may name anything.
+    if (module.parts === undefined) this.#list(undefined, "*");
+    if (this.#passed.has(module.name) || this.#wasUsed(module, "listed") || this.#isText(module))
+      this.#listed.add(module);
+    const isListed = this.#listed.has(module);
+    // Among the names of a package are its modules.
+    this.#loadsModules ||= isListed;
+    for (const part of module.parts ?? []) {
+      if (isListed || this.#counts(module, part)) this.#counting.set(part, module);
+      for (const star of isListed ? (part.stars ?? []) : []) this.#list(module, star);
+    }
+  }
+
+  #counts(module: ModuleOutline, { isPlain, name = "", imports }: CodePart): boolean {
+    if (!isPlain || this.#names.has(name)) return true;
+    if (imports === undefined)
+      return (["ran", "types", "docs"] as const).some((use) => this.#wasUsed(module, use, name));
+    // Importing anything but a function of the user's may fail, or load a module.
+    const isFunction = ([, part]: Placed) => part.isPlain && part.imports === undefined;
+    return !this.#definitions.get(imports)?.some(isFunction) || this.#isModule(imports);
+  }
+
+  #follow(module: ModuleOutline | undefined, part: CodePart): void {
+    const { name = "", imports } = part;
+    for (const one of part.names ?? []) this.#names.add(one);
+    for (const one of part.passed ?? []) this.#passed.add(one);
+    for (const aspect of part.reads ?? []) this.#reads.add(aspect);
+    for (const target of part.listed ?? []) this.#list(module, target);
+    if (module && this.#isRead(module, part, "types"))
+      for (const one of part.typeNames ?? []) this.#names.add(one);
+    const isHandedOn = this.#passed.has(name) || (module && this.#listed.has(module));
+    if (imports !== undefined && isHandedOn) this.#passed.add(imports);
+    if (part.printed?.some((one) => this.#definitions.has(one))) this.#reads.add("text");
+    this.#loadsModules ||= part.loadsModules === true;
+    for (const [target, pattern] of part.lookups ?? []) {
+      if (this.#targets(module, target).length === 0) continue;
+      this.#patterns.add(pattern);
+      this.#loadsModules = true;
+    }
+  }
+
+  #list(own: ModuleOutline | undefined, target: ModuleName): void {
+    for (const module of this.#targets(own, target)) {
+      this.#loaded.add(module);
+      this.#listed.add(module);
+    }
+  }
+
+  #targets(own: ModuleOutline | undefined, target: ModuleName): readonly ModuleOutline[] {
+    if (target === "" && own) return [own];
+    if (target === "?") return this.#loadsModules ? this.#modules : [];
+    if (target === "*" || target === "") return this.#modules;
+    const originals = this.#definitions.get(target)?.map(([, { imports }]) => imports) ?? [];
+    return this.#modules.filter(({ name }) => name === target || originals.includes(name));
+  }
+
+  #isModule(name: string): boolean {
+    return this.#modules.some((module) => module.name === name);
+  }
+
+  #isText(module: ModuleOutline): boolean {
+    return module.parts === undefined || this.#reads.has("text") || this.#wasUsed(module, "text");
+  }
+
+  /** Whether code may read the hints or docstrings of a part. */
+  #isRead(module: ModuleOutline, part: CodePart, aspect: "types" | "docs"): boolean {
+    const { name = "", isPlain, isInspected } = part;
+    if (isInspected || this.#reads.has(aspect) || this.#listed.has(module)) return true;
+    return this.#wasUsed(module, aspect, name) || (isPlain === true && this.#passed.has(name));
+  }
+
+  /** A text that is equal for two versions if their differences cannot matter. */
+  meaning(): string {
+    const patterns = [...this.#patterns].map((pattern) => new RegExp(`^${pattern}$`));
+    const describe = (module: ModuleOutline, part: CodePart) => {
+      const { code, types, docs, name = "" } = part;
+      // A lookup that found nothing would now find a new function.
+      if (!this.#counting.has(part)) return patterns.some((one) => one.test(name)) ? [name] : [];
+      const ifRead = (aspect: "types" | "docs", state = "") =>
+        this.#isRead(module, part, aspect) ? state : "";
+      return [`${code} ${ifRead("types", types)} ${ifRead("docs", docs)}`];
+    };
+    const texts = [...this.#loaded].map((module) => {
+      const parts = module.parts?.flatMap((part) => describe(module, part));
+      return JSON.stringify([module.path, this.#isText(module) ? module.sha256 : parts]);
+    });
+    return texts.sort().join("\n");
+  }
+}
+
+/**
+ * Replaces the uses that say only that any function may have run, by one for each function that there was.
+ * A new function that nothing names still does not count.
+ */
+const withAllFunctions = (uses: readonly CodeUse[], modules: readonly ModuleOutline[]): CodeUse[] =>
+  uses.flatMap((use) => {
+    const [path, , name] = use;
+    if (name !== "*") return [use];
+    const parts = modules.find((module) => module.path === path)?.parts ?? [];
+    return ["", ...parts.flatMap((part) => part.name ?? [])].map(
+      (one): CodeUse => [path, "ran", one],
+    );
+  });

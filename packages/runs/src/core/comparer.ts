@@ -1,0 +1,91 @@
+// Compares lists of dependencies with today's state. An entry has not changed if that state is the one that the
+// call saw, or one that the user has accepted for it. Lists that calls share are compared once.
+import { getOrInsert } from "@acme/runtime/values";
+import { type Acceptance, type Dependency, type FileGroup, keyOf } from "./dependency.js";
+import { type Difference, difference, type Recorder, type Surroundings } from "./difference.js";
+
+export type Accepted = Acceptance & {
+  readonly ids: ReadonlySet<number> | undefined;
+  readonly byKey: ReadonlyMap<string, Dependency>;
+};
+
+/** A result or attempt, for which the user may have accepted changes. */
+export interface Holder {
+  readonly id: number;
+  readonly revision: number;
+  /** From and until which revision another result had its place. What was accepted then was not for this one. */
+  readonly setAside?: readonly [from: number, until: number] | undefined;
+}
+
+/** Whose entries are compared. */
+export interface Viewpoint {
+  readonly recorder: Recorder;
+  readonly accepted: readonly Accepted[];
+}
+
+const none: readonly never[] = [];
+
+export class Comparer {
+  readonly #surroundings: Surroundings;
+  readonly #accepted: readonly Accepted[];
+  readonly #unchanged: ReadonlySet<string> | undefined;
+  /** The differences of each shared list, by revision and by the acceptances that apply. */
+  readonly #differences = new Map<object, Map<string, readonly Difference[]>>();
+
+  /** @param unchanged - paths to take for unchanged */
+  constructor(
+    surroundings: Surroundings,
+    acceptances: readonly Acceptance[],
+    unchanged: ReadonlySet<string> | undefined,
+  ) {
+    this.#surroundings = surroundings;
+    this.#unchanged = unchanged;
+    this.#accepted = acceptances.map((one) => ({
+      ...one,
+      ids: one.calls && new Set(one.calls),
+      byKey: new Map(one.states.map((entry) => [keyOf(entry), entry])),
+    }));
+  }
+
+  /** The acceptances for a call's results from this revision on. */
+  acceptedFor({ id, revision, setAside }: Holder): readonly Accepted[] {
+    const isOfOther = (at: number) =>
+      setAside !== undefined && setAside[0] <= at && at < setAside[1];
+    return this.#accepted.filter(
+      (one) => revision <= one.revision && !isOfOther(one.revision) && (one.ids?.has(id) ?? true),
+    );
+  }
+
+  compare(entries: readonly Dependency[], { recorder, accepted }: Viewpoint): Difference[] {
+    const differences: Difference[] = [];
+    for (const entry of entries) {
+      const found = difference(entry, recorder, this.#surroundings);
+      if (found === undefined || this.#unchanged?.has(entry[1])) continue;
+      const others = acceptedStates(entry, accepted).map((one) =>
+        difference(one, recorder, this.#surroundings),
+      );
+      if (others.includes(undefined)) continue;
+      // Name only what is new since the user was last asked.
+      const { added, removed } = others.at(-1) ?? found;
+      differences.push({ ...found, added, removed });
+    }
+    return differences;
+  }
+
+  /** Like `compare`, for a list that many calls have. A group stands for the entries that `list` gives. */
+  compareOnce(
+    key: readonly Dependency[] | FileGroup,
+    { recorder: { revision }, accepted }: Viewpoint,
+    list = () => key as readonly Dependency[],
+  ): readonly Difference[] {
+    if (Array.isArray(key) && key.length === 0) return none;
+    const variant = `${revision} ${accepted.map((one) => this.#accepted.indexOf(one))}`;
+    const byVariant = getOrInsert(this.#differences, key, () => new Map());
+    return getOrInsert(byVariant, variant, () =>
+      this.compare(list(), { recorder: { revision }, accepted }),
+    );
+  }
+}
+
+export const acceptedStates = (entry: Dependency, accepted: readonly Accepted[]): Dependency[] =>
+  accepted.map(({ byKey }) => byKey.get(keyOf(entry))).filter((one) => one !== undefined);

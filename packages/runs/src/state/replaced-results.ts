@@ -1,0 +1,222 @@
+// Keeps the last versions of the results that updates have replaced, so that undoing an edit needs no call.
+//
+// Their files are in `.acme/.replaced/<revision>/`, or stay in their packs. The journal describes them. They are
+// only a cache: any process may delete them at any time, and they are verified before they are used.
+
+import { renameSync, statfsSync } from "node:fs";
+import { join } from "node:path";
+import { cleanUpSync, ignoreIfGone, makeSubfolder, namesIn, statNow } from "@acme/runtime/files";
+import { orElse } from "@acme/runtime/values";
+import type { ResultInfo } from "../core/plan-types.js";
+import { checksum } from "../files/result-files.js";
+import { replacedLimits } from "../limits.js";
+import { isIntact } from "../packs/pack-reader.js";
+import type { DoneEntry } from "../records/journal.js";
+import { revisionOfOlderLines } from "../records/migration.js";
+import type { StoredRun } from "../records/run-file.js";
+import { forEachFile } from "../records/run-paths.js";
+import { isNonNegativeInteger } from "../records/run-trust.js";
+import type { JournalIndex } from "./journal-index.js";
+import type { PackListing } from "./pack-listing.js";
+
+/** A result that another has replaced. It has no revision of its own until it is restored. */
+interface ReplacedResult extends ResultInfo {
+  readonly origin: NonNullable<ResultInfo["origin"]>;
+  readonly entry: DoneEntry;
+}
+
+export const isReplaced = (result: ResultInfo): result is ReplacedResult =>
+  result.revision === Number.POSITIVE_INFINITY;
+
+export class ReplacedResults {
+  readonly #run: StoredRun;
+  readonly #packs: PackListing;
+  /** By call number, the newest first. */
+  readonly #byCall = new Map<number, ReplacedResult[]>();
+  /** The files in the folder that are not, or no longer, among those. */
+  readonly #strays = new Set<string>();
+  /** How many more bytes and files may be kept. Undefined until it is first needed. */
+  #room: { bytes: number; files: number } | undefined;
+
+  #isStopped = false;
+  readonly #intact = new Set<ReplacedResult>();
+
+  private constructor(storedRun: StoredRun, packs: PackListing) {
+    this.#run = storedRun;
+    this.#packs = packs;
+  }
+
+  static async read(
+    storedRun: StoredRun,
+    journal: JournalIndex,
+    packs: PackListing,
+  ): Promise<ReplacedResults> {
+    const results = new ReplacedResults(storedRun, packs);
+    const { replaced } = storedRun.paths;
+    if (journal.replaced.size === 0) return results;
+    for (const revision of await namesIn(replaced)) {
+      const folder = join(replaced, revision);
+      for (const file of await namesIn(folder)) results.#strays.add(join(folder, file));
+    }
+    for (const [id, versions] of journal.replaced) {
+      const [restored] = journal.entriesOf([id])[0]?.done?.origin ?? [];
+      const present = versions
+        .map(({ entry, replacedAt }) => results.#describe(entry, replacedAt))
+        .filter((one) => results.#isPresent(one, restored))
+        .slice(0, replacedLimits.versions);
+      for (const path of present.flatMap((one) => results.pathsOf(one)))
+        results.#strays.delete(path);
+      if (present.length > 0) results.#byCall.set(id, present);
+    }
+    return results;
+  }
+
+  #describe(entry: DoneEntry, replacedAt: number): ReplacedResult {
+    const { revision = revisionOfOlderLines(this.#run.run), code: codeHash, t: endedMs } = entry;
+    const origin = entry.origin ?? [revision, replacedAt];
+    return { revision: Number.POSITIVE_INFINITY, origin, codeHash, endedMs, entry };
+  }
+
+  get #isPacked(): boolean {
+    return this.#run.run.output === "packed";
+  }
+
+  /** @param restored - the revision of the version that the call has back, if any */
+  #isPresent(result: ReplacedResult, restored: number | undefined): boolean {
+    if (this.#isPacked)
+      return result.origin[0] !== restored && this.#recordOf(result) !== undefined;
+    return this.pathsOf(result).every((path) => this.#strays.has(path));
+  }
+
+  #recordOf({ entry }: ReplacedResult) {
+    return this.#packs.recordsOf(entry.i).find((record) => this.#packs.placeOf(entry, record));
+  }
+
+  /** The files of a result that is not packed. The main file is last. */
+  pathsOf({ origin: [revision], entry }: ReplacedResult): string[] {
+    const files = this.#isPacked ? [] : [...(entry.apart ?? []), entry.file];
+    return files.map((file) => join(this.#run.paths.replaced, `${revision}`, file));
+  }
+
+  get byCall(): ReadonlyMap<number, readonly ReplacedResult[]> {
+    return this.#byCall;
+  }
+
+  /** How many results there are, and how many bytes they have. */
+  get size(): { readonly results: number; readonly bytes: number } {
+    const all = [...this.#byCall.values()].flat();
+    return { results: all.length, bytes: all.reduce((sum, one) => sum + this.#bytesOf(one), 0) };
+  }
+
+  #bytesOf(result: ReplacedResult): number {
+    const parts = this.pathsOf(result).slice(0, -1);
+    return parts.reduce((sum, path) => sum + (statNow(path)?.size ?? 0), result.entry.bytes);
+  }
+
+  /** Checks those among these results that are replaced ones, and no longer offers the damaged ones. */
+  async verify(results: Iterable<ResultInfo>): Promise<boolean> {
+    let areIntact = true;
+    const unverified = [...results].filter(isReplaced).filter((one) => !this.#intact.has(one));
+    await forEachFile(unverified, async (one) => {
+      if (await this.#verify(one)) this.#intact.add(one);
+      else areIntact = false;
+    });
+    return areIntact;
+  }
+
+  async #verify(result: ReplacedResult): Promise<boolean> {
+    const record = this.#isPacked ? this.#recordOf(result) : undefined;
+    const check = record
+      ? isIntact(this.#run.paths.payload, record)
+      : checksum(this.pathsOf(result).at(-1) ?? "").then((sum) => sum === result.entry.crc32);
+    if (await check.catch(ignoreIfGone)) return true;
+    this.withdraw(result);
+    for (const path of this.pathsOf(result)) this.#strays.add(path);
+    return false;
+  }
+
+  /** Takes a result out of the list, but leaves its files. */
+  withdraw(result: ReplacedResult): void {
+    const { i } = result.entry;
+    this.#byCall.set(i, this.#byCall.get(i)?.filter((one) => one !== result) ?? []);
+  }
+
+  /**
+   * Moves a result's files out of the payload folder, if there is room for them. Only the run's owner may do
+   * this, just before it replaces them.
+   */
+  keep(entry: DoneEntry, replacedAt: number): void {
+    if (this.#isPacked || this.#isStopped) return;
+    const result = this.#describe(entry, replacedAt);
+    if (!result.origin.every(isNonNegativeInteger)) return;
+    const versions = [result, ...(this.#byCall.get(entry.i) ?? [])];
+    this.#room ??= this.#measureRoom();
+    try {
+      const files = [...(entry.apart ?? []), entry.file];
+      const paths = this.pathsOf(result);
+      makeSubfolder(this.#run.paths.replaced);
+      makeSubfolder(join(this.#run.paths.replaced, `${result.origin[0]}`));
+      for (const [at, file] of files.entries())
+        renameSync(join(this.#run.paths.payload, file), paths[at] as string);
+    } catch {
+      // The result was gone already, or the disk is full. The update matters more than this cache.
+      return;
+    }
+    this.#take(result, 1);
+    while (versions.length > replacedLimits.versions || (this.#isOverfull && versions.length > 0))
+      this.#delete(versions.pop() as ReplacedResult);
+    this.#byCall.set(entry.i, versions);
+  }
+
+  /** Deletes stray files, and the oldest results if the disk has filled up since they were kept. */
+  prune(): void {
+    for (const path of this.#strays) cleanUpSync(path);
+    this.#strays.clear();
+    if (!this.isTooLarge) return;
+    const all = [...this.#byCall.values()].flat().sort((a, b) => a.origin[0] - b.origin[0]);
+    for (const result of all) {
+      if (!this.#isOverfull || this.#isPacked) return;
+      this.#delete(result);
+      this.withdraw(result);
+    }
+  }
+
+  get isTooLarge(): boolean {
+    if (this.#byCall.size > 0) this.#room ??= this.#measureRoom();
+    return this.#isOverfull;
+  }
+
+  /** Keeps no more results, because the disk or a quota has been full. */
+  stopKeeping(): void {
+    this.#byCall.clear();
+    this.#isStopped = true;
+  }
+
+  get #isOverfull(): boolean {
+    return this.#room !== undefined && Math.min(this.#room.bytes, this.#room.files) < 0;
+  }
+
+  #delete(result: ReplacedResult): void {
+    this.#take(result, -1);
+    for (const path of this.pathsOf(result)) cleanUpSync(path);
+  }
+
+  #take(result: ReplacedResult, sign: 1 | -1): void {
+    if (this.#room === undefined) return;
+    this.#room.bytes -= sign * Math.max(this.#bytesOf(result), replacedLimits.leastBytes);
+    this.#room.files -= sign * this.pathsOf(result).length;
+  }
+
+  /** The share is of what would be free without these results. */
+  #measureRoom(): { bytes: number; files: number } {
+    const { freeShare, leastBytes } = replacedLimits;
+    const disk = orElse(() => statfsSync(this.#run.paths.records), undefined);
+    const { results, bytes } = this.size;
+    const left = (free: number, used: number) => freeShare * (free + used) - used;
+    return {
+      bytes: left(disk ? disk.bavail * disk.bsize : 0, Math.max(bytes, results * leastBytes)),
+      // Some file systems have no limit on files, and report none.
+      files: disk?.files ? left(disk.ffree, results) : Number.POSITIVE_INFINITY,
+    };
+  }
+}

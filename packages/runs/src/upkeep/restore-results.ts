@@ -1,0 +1,72 @@
+// Makes earlier versions of results current again, as results of the accepted revision.
+//
+// The plan lists their calls as pending. Whatever step a crash interrupts, a call therefore has either no valid
+// result or the restored one, and the next plan finds both versions again.
+
+import { renameSync } from "node:fs";
+import { basename, join } from "node:path";
+import { syncFolder } from "@acme/hdf5";
+import { makeSubfolder } from "@acme/runtime/files";
+import type { ResultInfo } from "../core/plan-types.js";
+import type { DoneEntry, Journal } from "../records/journal.js";
+import type { StoredRun } from "../records/run-file.js";
+import { isReplaced } from "../state/replaced-results.js";
+import type { RunState, StoredResult } from "../state/run-state.js";
+import { clearPlace } from "./staged-results.js";
+
+interface Restoration {
+  readonly state: RunState;
+  readonly journal: Journal;
+  /** The run with the accepted plan. */
+  readonly next: StoredRun;
+  /** Each call's newest result, which this updates. */
+  readonly results: Map<number, StoredResult>;
+}
+
+/** Describes a version as it will be once it is restored. */
+export function restoredResult(
+  version: ResultInfo,
+  newest: StoredResult | undefined,
+  state: RunState,
+  { run: { revision = 0 } }: StoredRun,
+): StoredResult {
+  const fields = { revision, origin: version.origin };
+  if (isReplaced(version)) return state.describeEntry({ ...version.entry, ...fields });
+  const result = newest as StoredResult;
+  return { ...result, ...fields, entry: result.entry && { ...result.entry, ...fields } };
+}
+
+/** @param versions - by call number: one of `state.replaced`, or the newest result of a call that was restarted */
+export async function restoreResults(
+  versions: ReadonlyMap<number, ResultInfo>,
+  { state, journal, next, results }: Restoration,
+): Promise<void> {
+  if (versions.size === 0) return;
+  const { paths } = next;
+  const moves: string[] = [];
+  const entries: DoneEntry[] = [];
+  makeSubfolder(paths.payload);
+  for (const [id, version] of versions) {
+    const newest = results.get(id);
+    const result = restoredResult(version, newest, state, next);
+    const entry = { ...(result.entry as DoneEntry), adopted: true as const };
+    if (isReplaced(version)) {
+      journal.refuseUnlessHeld();
+      state.replaced.withdraw(version);
+      clearPlace(paths, state.replaced, { entry, older: newest?.entry });
+      moves.push(...state.replaced.pathsOf(version));
+    }
+    entries.push(entry);
+    results.set(id, result);
+  }
+  // No entry may describe another version's file, and no file may lack its entry: a plan would take it for the
+  // result of a call that depends on nothing.
+  await syncFolder(paths.payload);
+  for (const entry of entries) journal.add(entry);
+  await journal.sync();
+  for (const path of moves) {
+    journal.refuseUnlessHeld();
+    renameSync(path, join(paths.payload, basename(path)));
+  }
+  await syncFolder(paths.payload);
+}

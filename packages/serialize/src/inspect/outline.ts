@@ -1,0 +1,153 @@
+// Reduces a JavaScript or TypeScript module to the parts that `code-outline.ts` describes, without running it.
+//
+// Unlike Python's, a module's functions can be reached only by name, through its namespace object or by `eval`.
+// So the syntax tells which of them may run, and no record of calls is needed. V8's coverage would give one, but
+// keeps it from optimizing the functions.
+import { hash } from "node:crypto";
+import { isBuiltin } from "node:module";
+import type { CodePart, ModuleName } from "@acme/protocol";
+import { type AnyNode, childrenOf, isFunction } from "./syntax.js";
+import { parseWithoutTypes, syntaxText } from "./untyped-syntax.js";
+
+/**
+ * Returns the parts of a module, or undefined if it cannot be parsed.
+ *
+ * @example
+ * ```ts
+ * outlineModule("/study/area.ts", "export const area = (side: number) => side * side;");
+ * ```
+ */
+export function outlineModule(path: string, text: string): CodePart[] | undefined {
+  if (path.endsWith(".json")) return [{ code: digest(text) }];
+  const program = parseWithoutTypes(text, { isTypeScript: /\.[cm]?ts$/.test(path) });
+  if (program === undefined) return undefined;
+  const namespaces = new Map<string, ModuleName>();
+  findNamespaces(program, namespaces);
+  return program.body.flatMap((statement) => partsOf(statement, namespaces));
+}
+
+/** The name by which parts refer to the module that a specifier or path stands for. */
+export function moduleNameOf(specifier: string): ModuleName {
+  const [last = "", folder = ""] = specifier.split("/").reverse();
+  // A specifier may lack the extension, so `model.v2` must match `model.v2.ts`.
+  const stem = last.replace(/\..*/, "");
+  const name = stem === "index" || stem === "__init__" || last === "" ? folder : stem;
+  return name.replace(/\..*/, "") || "*";
+}
+
+/** An alias or a workspace package may be any of the user's modules. */
+const namespaceOf = (specifier: string): ModuleName =>
+  /^(?:\.|\/|file:)/.test(specifier) || isBuiltin(specifier) ? moduleNameOf(specifier) : "*";
+
+const digest = (text: string): string => hash("sha256", text).slice(0, 32);
+
+const nameOf = (node: AnyNode): string =>
+  node.type === "Identifier" ? node.name : node.type === "Literal" ? String(node.value) : "";
+
+function partsOf(statement: AnyNode, namespaces: Namespaces): CodePart[] {
+  if (statement.type === "EmptyStatement") return [];
+  if (statement.type === "ExportAllDeclaration") {
+    const module = namespaceOf(nameOf(statement.source));
+    const reach = statement.exported ? { listed: [module] } : { stars: [module] };
+    return [{ ...partOf(statement, namespaces), ...reach }];
+  }
+  const isExport = statement.type === "ExportNamedDeclaration";
+  if (statement.type === "ImportDeclaration" || (isExport && !statement.declaration))
+    return bindingParts(statement, namespaces);
+  const declaration = (isExport && statement.declaration) || statement;
+  const part = partOf(statement, namespaces);
+  const [only, another] =
+    declaration.type === "VariableDeclaration" && declaration.kind === "const"
+      ? declaration.declarations
+      : [];
+  if (declaration.type === "FunctionDeclaration" && declaration.id)
+    return [{ ...part, name: declaration.id.name, isPlain: true }];
+  if (only?.id.type === "Identifier" && only.init && isFunction(only.init) && !another)
+    return [{ ...part, name: only.id.name, isPlain: true }];
+  return [part];
+}
+
+/** Loading a module is one part, and each name that comes from it or is exported is another. */
+function bindingParts(
+  statement: Extract<AnyNode, { type: "ImportDeclaration" | "ExportNamedDeclaration" }>,
+  namespaces: Namespaces,
+): CodePart[] {
+  const source = statement.source ? nameOf(statement.source) : "";
+  const load = source === "" ? [] : [partOf({ ...statement, specifiers: [] }, namespaces)];
+  const bindings = statement.specifiers.map((one): CodePart => {
+    const code = digest(`${source} ${syntaxText(one)}`);
+    if (one.type !== "ImportSpecifier" && one.type !== "ExportSpecifier") return { code };
+    const [name = "", imports = ""] = (
+      one.type === "ImportSpecifier" ? [one.local, one.imported] : [one.exported, one.local]
+    ).map(nameOf);
+    const namespace = source === "" ? namespaces.get(imports) : undefined;
+    const listed = namespace === undefined ? [] : [namespace];
+    return { code, name, imports, names: [imports], listed, isPlain: name !== "default" };
+  });
+  return [...load, ...bindings];
+}
+
+/** The variables that hold the namespace of a module. */
+type Namespaces = ReadonlyMap<string, ModuleName>;
+
+function findNamespaces(node: AnyNode, found: Map<string, ModuleName>): void {
+  const add = (name: string, module: ModuleName) =>
+    found.set(name, (found.get(name) ?? module) === module ? module : "*");
+  if (node.type === "ImportDeclaration") {
+    for (const { type, local } of node.specifiers)
+      if (type === "ImportNamespaceSpecifier") add(local.name, namespaceOf(nameOf(node.source)));
+  } else if (node.type === "VariableDeclarator" && node.id.type === "Identifier" && node.init) {
+    const module = moduleLoadedBy(node.init);
+    if (module !== undefined) add(node.id.name, module);
+  }
+  for (const child of childrenOf(node)) findNamespaces(child, found);
+}
+
+function moduleLoadedBy(node: AnyNode): ModuleName | undefined {
+  if (node.type === "AwaitExpression") return moduleLoadedBy(node.argument);
+  const isRequire = node.type === "CallExpression" && nameOf(node.callee) === "require";
+  const source = node.type === "ImportExpression" ? node.source : isRequire && node.arguments[0];
+  if (!source) return undefined;
+  return source.type === "Literal" ? namespaceOf(nameOf(source)) : "*";
+}
+
+function partOf(statement: AnyNode, namespaces: Namespaces): CodePart {
+  const [names, listed, printed] = [new Set<string>(), new Set<ModuleName>(), new Set<string>()];
+  const visit = (node: AnyNode, parent: AnyNode, isExported: boolean) => {
+    const name = nameOf(node);
+    if (name !== "") names.add(node.type === "Literal" ? moduleNameOf(name) : name);
+    if (name === "eval") listed.add("");
+    if (node.type === "Identifier" && isPrinted(node, parent)) printed.add(name);
+    const module = node.type === "Identifier" ? namespaces.get(name) : moduleLoadedBy(node);
+    if (module !== undefined && !takesNamesOnly(node, parent, isExported)) listed.add(module);
+    // Under another name, the calls of `require` cannot be told from others.
+    const makesRequire = node.type === "CallExpression" && nameOf(node.callee) === "createRequire";
+    if (makesRequire && !(parent.type === "VariableDeclarator" && nameOf(parent.id) === "require"))
+      listed.add("*");
+    for (const child of childrenOf(node)) visit(child, node, isExported && !isFunction(node));
+  };
+  visit(statement, statement, statement.type.startsWith("Export"));
+  const code = digest(syntaxText(statement));
+  return { code, names: [...names], listed: [...listed], printed: [...printed] };
+}
+
+/** Whether a namespace is used only for exports that the code spells out. */
+function takesNamesOnly(node: AnyNode, parent: AnyNode, isExported: boolean): boolean {
+  if (parent.type === "MemberExpression")
+    return parent.computed ? parent.object !== node : nameOf(parent.property) !== "then";
+  if (parent.type === "CallExpression") return parent.callee === node;
+  if (parent.type !== "VariableDeclarator")
+    return /^(?:AwaitExpression|ExpressionStatement|ImportNamespaceSpecifier)$/.test(parent.type);
+  if (parent.id.type === "ObjectPattern")
+    return parent.id.properties.every((one) => one.type === "Property" && !one.computed);
+  return !isExported && (parent.id === node || node.type !== "Identifier");
+}
+
+/** Whether a value is turned into text, which for a function is its source. */
+function isPrinted(node: AnyNode, parent: AnyNode): boolean {
+  if (parent.type === "MemberExpression")
+    return parent.object === node && nameOf(parent.property) === "toString";
+  if (parent.type === "CallExpression") return nameOf(parent.callee) === "String";
+  if (parent.type === "BinaryExpression") return parent.operator === "+";
+  return parent.type === "TemplateLiteral";
+}
