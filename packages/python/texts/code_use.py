@@ -51,7 +51,7 @@ class CodeUses:
     def install(self) -> None:
         for name in READERS:
             openers.after_import(name, self._wrap_readers)
-        os.register_at_fork(after_in_child=lambda: self._note_unwatched(self._paths.values()))
+        os.register_at_fork(before=lambda: self._note_unwatched(self._paths.values()))
 
     def begin_map(self) -> None:
         self._paths.clear()
@@ -107,15 +107,21 @@ class CodeUses:
         return read
 
 
-def modules_read(records: str, paths: set[str], loads: list[str]) -> set[str]:
+def modules_read(records: str, opened: list[str], paths: set[str], loads: list[str]) -> set[str]:
     """Returns the modules that were read more often than imports account for.
 
-    Another program may then have run any of their code, or used their text.
+    Their text may then have been used, or any of their code run by another program. ``records``
+    are those of the preloaded library, and ``opened`` has the files that Python has opened.
     """
     names = {os.path.basename(one) for one in paths}
     found = (_BYTECODE.sub(r"\1", one) + ".py" for one in _READ_MODULE.findall(records))
-    reads = [Places.absolute(one) for one in found if os.path.basename(one) in names]
-    return {one for one in paths.intersection(reads) if reads.count(one) > loads.count(one)}
+    recorded = [Places.absolute(one) for one in found if os.path.basename(one) in names]
+    return {
+        path
+        for reads in (recorded, opened)
+        for path in paths.intersection(reads)
+        if reads.count(path) > loads.count(path)
+    }
 
 
 def _functions_in(code: types.CodeType) -> Iterator[types.CodeType]:

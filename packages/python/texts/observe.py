@@ -141,7 +141,8 @@ class Observer:
         if head in ("D", "M"):
             # From here on, the same path may mean another file.
             self._seen.clear()
-        elif event in self._seen:
+        elif event in self._seen and not (head == OPENED and path.endswith(".py")):
+            # The reads of a module are counted, to tell others from its import.
             return
         else:
             self._seen.add(event)
@@ -304,10 +305,10 @@ class Reports:
 
     def _new_uses(self, text: str, events: list[Record]) -> list[tuple[str, ...]]:
         uses = {(path, *use.split(" ")) for head, path, use in events if head == code_use.USE}
-        paths = {*self.modules, *self._stored.texts}
+        paths = {*self.modules, *self._stored.texts} if ".py" in text or events else set()
         loads = [path for head, path, sha256 in events if head == MODULE and sha256]
-        read = paths.intersection(path for head, path, _ in events if head == OPENED)
-        read |= code_use.modules_read(text, paths, loads)
+        opened = [path for head, path, _ in events if head == OPENED]
+        read = code_use.modules_read(text, opened, paths, loads)
         new = uses.union((path, "text", "") for path in read) - self._uses
         self._uses |= new
         return sorted(new)

@@ -265,7 +265,7 @@ class _References(ast.NodeVisitor):
     def visit_Name(self, node: ast.Name) -> None:
         self._refer(node, node.id)
         if node.id in ("globals", "eval", "exec"):
-            self._listed.add("")
+            self._listed.add("" if node.id == "globals" else "*")
 
     def visit_Attribute(self, node: ast.Attribute) -> None:
         self._refer(node, node.attr)

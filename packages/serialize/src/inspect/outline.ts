@@ -116,7 +116,7 @@ function partOf(statement: AnyNode, namespaces: Namespaces): CodePart {
   const visit = (node: AnyNode, parent: AnyNode, isExported: boolean) => {
     const name = nameOf(node);
     if (name !== "") names.add(node.type === "Literal" ? moduleNameOf(name) : name);
-    if (name === "eval") listed.add("");
+    if (name === "eval") listed.add("*");
     if (node.type === "Identifier" && isPrinted(node, parent)) printed.add(name);
     const module = node.type === "Identifier" ? namespaces.get(name) : moduleLoadedBy(node);
     if (module !== undefined && !takesNamesOnly(node, parent, isExported)) listed.add(module);
