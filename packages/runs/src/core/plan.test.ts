@@ -104,17 +104,19 @@ test("a change that was accepted for a result is not accepted for its successor"
   expect(run.verdicts()).toEqual(["outdated 1: b.dat changed"]);
 });
 
-test("after an undone edit results count again, unless their calls may have written something", () => {
-  const run = finished();
+test("after an undone edit results count again, unless their outputs have been overwritten", () => {
+  const run = finished((one, input) => ({ outputs: [one.output(`${input}.out`, "whole")] }));
   run.code = "second";
   expect(run.accept()).toEqual(inputs);
   expect(run.done).toEqual([]);
   run.start("a");
-  run.failUntouched("b");
+  run.edit("a.out=half");
+  run.start("b");
+  run.failUntouched("c");
   run.code = "first";
-  expect(run.plan()).toMatchObject({ kept: 2, unfinished: 1, pending: [0] });
-  run.accept({});
-  expect(run.done).toEqual(["b", "c"]);
+  const plan = run.plan();
+  expect(plan).toMatchObject({ kept: 2, unfinished: 1 });
+  expect([...plan.restored.keys()]).toEqual([1]);
 });
 
 test("a call that was to be redone stays pending when the run is interrupted", () => {

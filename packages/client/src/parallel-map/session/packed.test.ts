@@ -135,7 +135,6 @@ test.for([
 test("a superseded record never counts again, and tidying drops it", async () => {
   const { folder, container } = await runHere([{ v: 0 }, { v: 1 }], packed);
   const [pack] = packsIn(folder) as [string];
-  const first = readFileSync(pack);
   const again = (values: unknown[], redo: number[]) =>
     runHere(values, { ...packed, outputDir: folder, resume: { redo } });
   await again([new Error("no"), { v: 11 }], [0, 1]);
@@ -147,8 +146,9 @@ test("a superseded record never counts again, and tidying drops it", async () =>
   await tidy(copy);
   expect(await valuesIn(copy)).toEqual([{ v: 10 }, { v: 11 }]);
   const records = (path: string) => readFileSync(path, "latin1").split("ACMP").length - 1;
-  expect([packsIn(folder).map(records), packsIn(copy).map(records)]).toEqual([[4], [2]]);
-  writeFileSync(pack, first);
+  expect(packsIn(folder).map(records).sort()).toEqual([1, 1, 2]);
+  expect(packsIn(copy).map(records)).toEqual([2]);
+  for (const later of packsIn(folder).filter((one) => one !== pack)) rmSync(later);
   rmSync(container);
   expect(await valuesIn(folder)).toEqual(["missing", "missing"]);
 });
@@ -191,7 +191,7 @@ test("logs are joined by call, and tidying keeps those of the results that count
   await runHere([0, 1, 2], { ...packed, outputDir });
   await runHere([0, 1, 2], { ...packed, outputDir, resume: { redo: [1] } });
   print(1, 1, "new\n");
-  expect(await logs()).toEqual(["ab\n", "old\nnew\n", ""]);
+  expect(await logs()).toEqual(["ab\n", "old\n--- started again ---\nnew\n", ""]);
   const before = temporaryFolder();
   cpSync(session.paths.logs, before, { recursive: true });
   await tidy(outputDir);
