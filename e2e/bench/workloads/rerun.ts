@@ -1,4 +1,4 @@
-// What a first run costs, and what it costs to find out that nothing has changed, for calls with one
+// What it costs to run a map, to find out that nothing has changed, and to redo one call, for calls with one
 // small input file each; beside Snakemake on the same job.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import type { Repetition } from "../repetition.js";
 import type { Sample, Workload } from "../workload.js";
 
 const work = `import { readFileSync } from "node:fs";
-export const size = (path) => readFileSync(path).length;\n`;
+export const size = (path) => ({ bytes: readFileSync(path).length });\n`;
 
 const snakefile = (calls: number): string => `
 rule all:
@@ -41,9 +41,10 @@ async function run(repetition: Repetition, what: string[], fullCalls: number): P
   // A configuration that does not exist keeps every version of acme away from SLURM.
   const env = { LC_ALL: "C.UTF-8", SLURM_CONF: join(folder, "none") };
   /** @param expected - what the command must say, so that no failure is timed */
-  const timed = async (name: string, expected: string) => {
+  const timed = async (name: string, expected: string, ...options: string[]) => {
+    const args = [...command.args, ...options];
     const [output, cpu] = await repetition.measure(() =>
-      repetition.start({ ...command, env, cwd: folder }).succeeded(),
+      repetition.start({ ...command, args, env, cwd: folder }).succeeded(),
     );
     if (!output.includes(expected)) throw new Error(`"${expected}" is missing in\n${output}`);
     return { [`${name} (s)`]: cpu.wallSeconds, [`${name}, CPU (s)`]: cpu.ownSeconds };
@@ -51,6 +52,7 @@ async function run(repetition: Repetition, what: string[], fullCalls: number): P
   return {
     ...(isOurs && (await timed("first run", `${calls}/${calls}`))),
     ...(await timed("nothing to do", isOurs ? "already exist" : "Nothing to be done")),
+    ...(isOurs && (await timed("redo one call", "computed 1 ", "--redo", "5"))),
   };
 }
 

@@ -37,13 +37,17 @@ export function readPython(payload: Serialized | Pickled, inflate?: Inflate): un
   return readPart(payload, openPayload(payload, inflate), []);
 }
 
+const { headerBytes: pickleHeader } = new Serialized({ serializer: "pickle", writeable: [] }, [
+  new Uint8Array(),
+]);
+
 /**
  * Reads a pickle without out-of-band buffers, such as a file. Handles in the result keep `bytes` alive.
  *
  * @throws PickleFormatError if the pickle is damaged; LimitError
  */
 export const readPythonPickle = (bytes: Uint8Array): unknown =>
-  readPython(new Serialized({ serializer: "pickle", writeable: [] }, [bytes]));
+  readPython(new Serialized(pickleHeader, [bytes]));
 
 /** Reads the `exception` and `traceback` fields of a message. Each may be a pickle or a serialized payload. */
 export function readPythonException(

@@ -32,7 +32,7 @@ export interface ObjectFile extends StoredFile {
 export function objectFiles(
   payload: string,
   result: WrittenResult,
-  content?: Buffer,
+  content: Buffer | undefined = contentOf(result),
 ): ObjectFile[] {
   const { file, apart } = result;
   if (!file.endsWith(".h5"))
@@ -40,6 +40,9 @@ export function objectFiles(
   const outputs = Object.entries(separateOutputs(apart));
   return outputs.map(([output, name]) => ({ ...storedFile(payload, result, name), output }));
 }
+
+const contentOf = ({ content }: WrittenResult): Buffer | undefined =>
+  content === undefined ? undefined : Buffer.from(content, "base64");
 
 /** The fields in one file. */
 export interface StoredFields {

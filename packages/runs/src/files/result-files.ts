@@ -78,7 +78,7 @@ export interface WrittenResult {
     | undefined;
   /** The arrays themselves, where they are small and have just been written. */
   readonly small?: { readonly host: string; readonly arrays: readonly SmallArray[] } | undefined;
-  /** The bytes of a small `.msgpack` or `.pickle` file that has just been written, in base64. */
+  /** The bytes of a small `.msgpack` or `.pickle` file that has just been written or verified, in base64. */
   readonly content?: string | undefined;
 }
 

@@ -8,15 +8,15 @@
 
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { crc32 } from "node:zlib";
 import { ignoreIfGone, statCached, statNow } from "@acme/runtime/files";
+import { orElse } from "@acme/runtime/values";
 import { ContainerResults } from "../container/held-results.js";
 import { taskIdAt } from "../core/match-calls.js";
 import { countsUnder } from "../core/plan.js";
 import type { ResultInfo } from "../core/plan-types.js";
-import { readStart } from "../files/frame-files.js";
 import { checksum, describeResult, type WrittenResult } from "../files/result-files.js";
 import { isFileName, payloadFile } from "../files/result-names.js";
+import { readCheckedStart, storedFile } from "../files/stored-files.js";
 import { resultLimits, storageLimits } from "../limits.js";
 import type { PackRecord } from "../packs/pack-format.js";
 import { isIntact } from "../packs/pack-reader.js";
@@ -74,8 +74,6 @@ export interface FileChecks {
   readonly checksSinceMs?: number | undefined;
   /** Accepts unsynced files that the journal does not list. That is safe only while their writers are alive. */
   readonly trustsUnsynced?: boolean;
-  /** Reads small files synchronously, which is faster unless many are checked at once. */
-  readonly blocking?: boolean;
 }
 
 type ResultLookup = { readonly result?: StoredResult; readonly broken?: BrokenFile };
@@ -94,6 +92,7 @@ export class RunState {
   readonly count: number;
   readonly #accepted: { readonly revision: number; readonly pending: ReadonlySet<number> };
   #containerResults: Promise<ContainerResults | undefined> | undefined;
+  #contentBytesLeft: number = storageLimits.contentsWaitingBytes;
 
   private constructor(
     storedRun: StoredRun,
@@ -209,10 +208,24 @@ export class RunState {
     if (this.#isPacked) return done && this.#findRecordFast(done, checks);
     if (done === undefined || this.payload.fileOf(id, done.file) !== done.file) return undefined;
     if (this.staging.some(([, listing]) => listing.fileOf(id) !== undefined)) return undefined;
+    const result = this.#toStoredResult(done, "payload", this.payload.folder);
+    if (this.#needsChecksum(0, checks)) return this.#readSmall(result);
     // A stale cached size is harmless, because `#find` then checks the file properly.
     const stats = statCached(join(this.payload.folder, done.file));
     if (stats?.size !== done.bytes || this.#needsChecksum(stats.mtimeMs, checks)) return undefined;
-    return { result: this.#toStoredResult(done, "payload", this.payload.folder) };
+    return { result };
+  }
+
+  /** Verifies a small result, and keeps an object's bytes so that the container need not read them again. */
+  #readSmall(result: StoredResult): ResultLookup | undefined {
+    const { folder, written } = result;
+    if (written.bytes > storageLimits.smallBytes) return undefined;
+    const start = orElse(() => readCheckedStart(storedFile(folder, written)), undefined);
+    if (start === undefined) return undefined;
+    if (written.shapes !== undefined || written.bytes > this.#contentBytesLeft) return { result };
+    this.#contentBytesLeft -= written.bytes;
+    const content = start.bytes.toString("base64");
+    return { result: { ...result, written: { ...written, content } } };
   }
 
   get #isPacked(): boolean {
@@ -222,9 +235,10 @@ export class RunState {
   #findRecordFast(done: DoneEntry, checks: FileChecks): ResultLookup | undefined {
     const [record] = this.packs.recordsOf(done.i);
     if (record === undefined || done.apart !== undefined) return undefined;
-    if (this.#needsChecksum(this.packs.modifiedMs(record), checks)) return undefined;
     const result = this.#matchingResult(record, done);
-    return result && { result };
+    if (result === undefined) return undefined;
+    const isSuspect = this.#needsChecksum(this.packs.modifiedMs(record), checks);
+    return isSuspect ? this.#readSmall(result) : { result };
   }
 
   #needsChecksum(mtimeMs: number, { checksSinceMs }: FileChecks): boolean {
@@ -255,10 +269,8 @@ export class RunState {
     const path = join(folder, file);
     const journalEntry = done?.file === file ? done : undefined;
     if (journalEntry?.bytes === stats.size) {
-      const readsSync = checks.blocking && stats.size <= storageLimits.smallBytes;
-      const read = () => (readsSync ? crc32(readStart(path).bytes) : checksum(path));
-      const sum = this.#needsChecksum(stats.mtimeMs, checks) ? await read() : journalEntry.crc32;
-      if (sum === journalEntry.crc32)
+      const isSuspect = this.#needsChecksum(stats.mtimeMs, checks);
+      if (!isSuspect || (await checksum(path)) === journalEntry.crc32)
         return { result: this.#toStoredResult(journalEntry, "payload", folder) };
       return { broken: { path, problem: "checksum", bytes: journalEntry.bytes } };
     }

@@ -18,7 +18,7 @@ export async function finishedCall(
   at: number,
   isPython = false,
 ): Promise<CallState> {
-  const [call] = (await state.callsAt([at], { checksSinceMs: -1, blocking: true })) as [CallState];
+  const [call] = (await state.callsAt([at], { checksSinceMs: -1 })) as [CallState];
   if (call.result !== undefined) return call;
   const { id, failure, broken } = call;
   const problem = broken

@@ -38,6 +38,12 @@ export function labelledInputs(count: number, mappedArguments: readonly MappedAr
   return makeInputs({ count, layout, columns, shared, description: notes.join(" · ") });
 }
 
+/** The columns that hold references instead of labels. Only Python's inputs have any. */
+export function referenceColumns({ layout }: Inputs): ReadonlySet<number> {
+  const source = layout.isLabelled ? layout.arguments.at(-1) : undefined;
+  return new Set(source?.from === "fields" ? source.own.map(([, column]) => column) : []);
+}
+
 /** The references of the arguments that all calls share, by name. */
 export const sharedReferences = ({ shared }: Inputs) =>
   shared.at(-1) as Readonly<Record<string, string>>;

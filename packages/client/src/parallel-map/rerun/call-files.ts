@@ -17,6 +17,7 @@ import { firstOf, numberedCalls } from "@acme/runs";
 import { commandSpec } from "../../command/command.js";
 import { ArgumentError } from "../../errors.js";
 import { allArguments } from "../inputs/inputs.js";
+import { referenceColumns } from "../inputs/labelled-inputs.js";
 import type { MapDefinition } from "../options/compute-options.js";
 
 /** What is known of the files of a call before it runs. */
@@ -54,10 +55,13 @@ export function makeCallFileLister(
 ): (index: number, taskId: number) => DeclaredPaths {
   const spec = commandSpec(fn);
   const declared = readDeclared(options);
+  const references = referenceColumns(inputs);
   return (index, taskId) => {
     const row = inputs.row(index);
+    // Looking for a file by each reference would cost a request per call on NFS.
+    const given = references.size === 0 ? row : row.filter((_, at) => !references.has(at));
     if (spec === undefined && declared === undefined) {
-      return { values: row, folder: cwd, log: undefined, needs: [], makes: [] };
+      return { values: given, folder: cwd, log: undefined, needs: [], makes: [] };
     }
     const call = {
       inputs: allArguments(inputs, row),
@@ -65,7 +69,7 @@ export function makeCallFileLister(
       folder: cwd,
     };
     const line = spec && commandLine(spec, call);
-    const { values = spec ? [] : row, folder = cwd, log } = line ?? {};
+    const { values = spec ? [] : given, folder = cwd, log } = line ?? {};
     const fillDeclared = (kind: "needs" | "makes") => {
       try {
         const programPatterns =

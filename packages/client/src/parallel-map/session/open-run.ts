@@ -109,11 +109,10 @@ async function openWithNewPlan(
   if (!isSettled && copiesResults(map, storedRun, proposal.calls)) {
     // Verify every result file, so that a damaged file is not copied over a good result in the container.
     const calls = await loadAllCalls(state, -1);
-    proposal = {
-      ...proposal,
-      calls,
-      compared: { ...compared, plan: await compared.planFor(calls) },
-    };
+    const isIntact = calls.every(({ broken }) => broken === undefined);
+    const isSame = isIntact && calls.every((one, k) => !one.newest === !proposal.calls[k]?.newest);
+    const plan = isSame ? compared.plan : await compared.planFor(calls);
+    proposal = { ...proposal, calls, compared: { ...compared, plan } };
   }
   const isContainerComplete = isComplete(proposal) && (await holdsAllResults(state));
   const next = nextRun(map, packed, proposal, isContainerComplete);

@@ -42,6 +42,8 @@ export class SessionContainer {
   linkReason: LinkReason | undefined;
   /** The fields of object results that the finished container holds. */
   fields: ContainerFields | undefined;
+  /** The files of the finished run's results that fell back to `.msgpack` or `.pickle`, unless they are empty. */
+  fallbacks: readonly string[] = [];
   /** Whether this session created the run's first container. */
   wasCreatedHere = false;
   /** Whether the per-call files are deleted once the container holds all results. */
@@ -52,7 +54,6 @@ export class SessionContainer {
   readonly #consumedArguments: ContainerSources["taken"];
   #content: ContainerContent;
   #keptElementCount = 0;
-  #isEmptyResult: (result: WrittenResult) => boolean = () => false;
 
   constructor(map: MapOnDisk, run: OwnedRun, contents: ContainerSources) {
     const { attributes, usages, inputs } = contents;
@@ -164,16 +165,15 @@ export class SessionContainer {
         this.linkReason = endResult.linkedBecause;
       }
     }
-    this.#isEmptyResult = await holdsNothing();
+    this.fallbacks = this.#findFallbacks(await holdsNothing());
     if (this.fallbacks.length > 0) this.fields = fieldsIn(await inspectFile(paths.container, []));
     return isWhole;
   }
 
-  /** The result files that fell back to `.msgpack` or `.pickle`. After `finish`, empty results are excluded. */
-  get fallbacks(): readonly string[] {
+  #findFallbacks(isEmpty: (result: WrittenResult) => boolean): readonly string[] {
     const defaultExtension = this.#content.kind === "serialized" ? ".msgpack" : ".h5";
     return this.results.flatMap((result) => {
-      if (result === undefined || this.#isEmptyResult(result)) return [];
+      if (result === undefined || isEmpty(result)) return [];
       return result.file.endsWith(defaultExtension) ? (result.apart ?? []) : [result.file];
     });
   }
