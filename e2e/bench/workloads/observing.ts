@@ -2,6 +2,7 @@
 // Each figure is of a whole command, from the shell to its end.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { interpreterOfRelease, newestMinorVersion } from "#e2e/harness/python-environments.js";
 import type { Repetition } from "../repetition.js";
 import type { Sample, Workload } from "../workload.js";
 
@@ -51,46 +52,62 @@ async function run(repetition: Repetition, kind: keyof typeof functions, fullCal
   return { ...sample, ...(await timed(repetition, calls, "nothing to do", `${calls} kept`)) };
 }
 
-/** Each returns how many milliseconds its work took. */
-const timedWork = {
+/** The statements that are timed, by name. */
+const fileWork = {
   import: "import sklearn.ensemble",
   walk: 'names = [name for _, _, names in os.walk("data") for name in names]',
   "walk with sizes":
     'size = sum(os.path.getsize(f"{at}/{name}") for at, _, names in os.walk("data") for name in names)',
 };
 
+const smallFunctions = "def add(a, b): return a + b\ndef step(x): return add(x, 1) % 7";
+
 /** Compares calls, each in a new process, with the same function in a plain interpreter. */
-async function runInside(repetition: Repetition): Promise<Sample> {
-  const { folder, checkout, python } = repetition;
+async function timeInside(
+  repetition: Repetition,
+  python: string,
+  [name, work]: readonly [name: string, statement: string],
+): Promise<Sample> {
+  const { folder, checkout } = repetition;
   const calls = repetition.quick ? 3 : 15;
-  for (let i = 0; i < 10_000; i++) {
-    mkdirSync(join(folder, `data/${i % 100}`), { recursive: true });
-    writeFileSync(join(folder, `data/${i % 100}/${i}.csv`), "1");
-  }
   const output = (file: string, ...args: string[]) =>
     repetition.start({ file, args, env: {}, cwd: folder }).succeeded();
   const acme = (...args: string[]) =>
     output(process.execPath, join(checkout, "packages/acme/bin/acme.js"), ...args);
-  const sample: Record<string, number> = {};
-  for (const [name, work] of Object.entries(timedWork)) {
-    const lines = [
-      "start = time.perf_counter()",
-      work,
-      "return 1e3 * (time.perf_counter() - start)",
-    ];
-    writeFileSync(
-      join(folder, "work.py"),
-      `import os, time\ndef f(i):\n    ${lines.join("\n    ")}`,
-    );
-    const plain: number[] = [];
-    for (let i = 0; i < calls; i++)
-      plain.push(Number(await output(python, "-c", "import work; print(work.f(0))")));
-    const options = ["--python", python, "--local", "-w", "1", "--calls-per-process", "1"];
-    await acme("map", "work.py#f", "-i", `0:${calls}`, ...options, "-o", name);
-    const rows = (await acme("results", name, "--table", "jsonl")).trim().split("\n");
-    const observed = rows.map((row): number => JSON.parse(row).result_0);
-    sample[`${name}, plain (ms)`] = Math.min(...plain);
-    sample[`${name}, observed (ms)`] = Math.min(...observed);
+  const lines = ["start = time.perf_counter()", work, "return 1e3 * (time.perf_counter() - start)"];
+  const text = `import os, time\n${smallFunctions}\ndef f(i):\n    ${lines.join("\n    ")}`;
+  writeFileSync(join(folder, "work.py"), text);
+  const plain: number[] = [];
+  for (let i = 0; i < calls; i++)
+    plain.push(Number(await output(python, "-B", "-c", "import work; print(work.f(0))")));
+  const options = ["--python", python, "--local", "-w", "1", "--calls-per-process", "1"];
+  await acme("map", "work.py#f", "-i", `0:${calls}`, ...options, "-o", name);
+  const rows = (await acme("results", name, "--table", "jsonl")).trim().split("\n");
+  const observed = rows.map((row): number => JSON.parse(row).result_0);
+  return {
+    [`${name}, plain (ms)`]: Math.min(...plain),
+    [`${name}, observed (ms)`]: Math.min(...observed),
+  };
+}
+
+async function runInside(repetition: Repetition): Promise<Sample> {
+  const { folder, python } = repetition;
+  for (let i = 0; i < 10_000; i++) {
+    mkdirSync(join(folder, `data/${i % 100}`), { recursive: true });
+    writeFileSync(join(folder, `data/${i % 100}/${i}.csv`), "1");
+  }
+  const sample = {};
+  for (const work of Object.entries(fileWork))
+    Object.assign(sample, await timeInside(repetition, python, work));
+  return sample;
+}
+
+/** Python 3.11 and older tell what has run in another way than later releases. */
+async function runTightLoop(repetition: Repetition): Promise<Sample> {
+  const sample = {};
+  for (const release of ["3.10", `3.${newestMinorVersion()}`]) {
+    const work = [`Python ${release}`, "for x in range(3_000_000): step(x)"] as const;
+    Object.assign(sample, await timeInside(repetition, interpreterOfRelease(release), work));
   }
   return sample;
 }
@@ -118,6 +135,14 @@ export const observing: readonly Workload[] = [
     others: [],
     environment: "scikit-learn",
     run: runInside,
+  },
+  {
+    ...common,
+    name: "observing-code",
+    measures:
+      "the time inside a Python call that makes 6 million calls of small functions, " +
+      "and of the same function in a plain interpreter; the quickest of 15",
+    run: runTightLoop,
   },
   ...[10, 30, 100].map(
     (thousands): Workload => ({

@@ -77,6 +77,29 @@ test.each(firstInCi(2, layouts))(
   3_600_000,
 );
 
+test.each(firstInCi(1, layouts))(
+  "a kill at any step of replacing or restoring results loses neither version: %s",
+  async (_, options) => {
+    const history = new History(options);
+    history.inputs = names.slice(0, 2);
+    await history.update();
+    for (let killAt = isSoak ? 1 : 10, isOver = false; !isOver; killAt += isSoak ? 1 : 9) {
+      history.edit(codeFile);
+      isOver = await history.update({ killAt });
+      await history.expectNothingStale();
+      await history.update();
+      history.undo(codeFile);
+      isOver = (await history.update({ killAt })) && isOver;
+      await history.expectNothingStale();
+      // Half of the time, the user changes their mind once more.
+      if (killAt % 2 === 0) history.redo(codeFile);
+      await history.update();
+      await history.expectFresh();
+    }
+  },
+  3_600_000,
+);
+
 test("a file edited while its input was removed is not mistaken for a killed run's output", async () => {
   const history = new History({});
   await history.update();

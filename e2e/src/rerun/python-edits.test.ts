@@ -1,15 +1,10 @@
-// Which edits of Python modules cost a call. `ACME_TEST_PYTHON` names another interpreter to try.
-import { execFileSync } from "node:child_process";
+// Which edits of Python modules cost a call.
 import { test } from "vitest";
+import { testedPython } from "../python/tested-python.js";
 import { firstInCi } from "../soak-mode.js";
 import { type CodeCase, followEdits } from "./fixtures/edited-code.js";
 
-const python = execFileSync(process.env.ACME_TEST_PYTHON ?? "python3", [
-  "-c",
-  "import sys; print(sys.executable)",
-])
-  .toString()
-  .trim();
+const python = testedPython();
 
 /** A study whose value is this expression. */
 const study = (top: string, value: string) => `${top}\ndef fit(s):\n    return str(${value})\n`;

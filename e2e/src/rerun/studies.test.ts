@@ -6,7 +6,13 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { firstInCi, isSoak } from "../soak-mode.js";
 import { followStudy, StaleError, type Study, Tally } from "./fixtures/study.js";
-import { type FeatureName, featuresIn, type Language } from "./fixtures/study-features.js";
+import {
+  type FeatureName,
+  featureOf,
+  featuresIn,
+  type Language,
+  leavesFiles,
+} from "./fixtures/study-features.js";
 import { editsOf, generalEdits } from "./fixtures/study-folder.js";
 import type { Recorder } from "./fixtures/study-recorders.js";
 
@@ -18,12 +24,15 @@ const editFrom = (names: readonly string[]) =>
   fc.record({ name: fc.constantFrom(...names), at: fc.nat(999) });
 
 function studiesIn(language: Language): fc.Arbitrary<Study> {
-  const features = fc.shuffledSubarray(featuresIn(language), { minLength: 2, maxLength: 7 });
-  return features.chain((names) => {
+  const some = (names: FeatureName[]) => fc.shuffledSubarray(names, { minLength: 2, maxLength: 7 });
+  // Only the results of calls that write no files can return.
+  const reading = featuresIn(language).filter((name) => !leavesFiles(featureOf(name)));
+  return fc.oneof(some(featuresIn(language)), some(reading)).chain((names) => {
     const edit = fc.oneof(
       { arbitrary: editFrom(names.flatMap(editsOf)), weight: 6 },
       { arbitrary: editFrom(generalEdits.harmful), weight: 2 },
       { arbitrary: editFrom(generalEdits.harmless), weight: 3 },
+      { arbitrary: editFrom(generalEdits.idle), weight: 2 },
     );
     // Most updates follow one edit. Others follow two, or one that is taken back.
     const edits = fc.oneof(
@@ -32,8 +41,17 @@ function studiesIn(language: Language): fc.Arbitrary<Study> {
       { arbitrary: fc.tuple(edit, editFrom(["undo"])), weight: 1 },
     );
     const step = fc.record({ edits, repeats: fc.boolean() });
-    const steps = fc.array(step, { minLength: stepCount, maxLength: stepCount });
-    return steps.map((drawn) => ({ language, features: names, steps: drawn }));
+    const undo = fc.record({ edits: fc.tuple(editFrom(["undo"])), repeats: fc.boolean() });
+    const move = fc.oneof(
+      { arbitrary: fc.tuple(step), weight: 2 },
+      { arbitrary: fc.tuple(step, undo), weight: 1 },
+    );
+    const moves = fc.array(move, { minLength: stepCount, maxLength: stepCount });
+    return moves.map((drawn) => ({
+      language,
+      features: names,
+      steps: drawn.flat().slice(0, stepCount),
+    }));
   });
 }
 

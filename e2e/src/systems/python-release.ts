@@ -31,4 +31,7 @@ export async function testFunctionsOn(release: string): Promise<void> {
       await import(`../python/${file}.test.ts`);
     });
   }
+  describe("python-edits", async () => {
+    await import("../rerun/python-edits.test.js");
+  });
 }
