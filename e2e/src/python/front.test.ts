@@ -36,6 +36,12 @@ it("keeps workers warm, and sends calls in batches", { timeout: 300_000 }, (cont
   expectFrontTests(pythonFor(context), ...warm, "test_batches", "test_warnings"),
 );
 
+const edits = onlyInCi("test_module_edits.ModuleEdits", "test_a_function_as_an_argument");
+
+it("keeps results through edits that cannot matter", { timeout: 300_000 }, (context) =>
+  expectFrontTests(pythonFor(context), ...edits),
+);
+
 const reuse = onlyInCi(
   "test_reuse.Reuse",
   "test_the_next_map_keeps_libraries_and_gets_everything_else_anew",

@@ -58,6 +58,26 @@ export function itWorksOnNfs(version: NfsVersion): LoginShell {
     await expectEmptyQueue(folder);
   });
 
+  it.each(["", "--detach"])(
+    "gives up earlier versions of results at a full quota: %s",
+    slow,
+    async (flag) => {
+      const folder = new UserFolder(shell);
+      await writeProgram(folder, `printf '"%0500000d"' "$(($1 * RATE))"`);
+      const update = (rate: number) =>
+        folder.run(
+          `RATE=${rate} acme map ${programMap} --input 0:6 --workers 2 --update ${flag}; acme results out --wait`,
+        );
+      for (const rate of [1, 2, 3, 1]) await update(rate);
+      expect(await attempts(folder)).toHaveLength(18);
+      // Room for one more result.
+      await guest.setQuota(800);
+      await update(4);
+      expect((await folder.values()).map(Number)).toEqual([0, 4, 8, 12, 16, 20]);
+      await expectEmptyQueue(folder);
+    },
+  );
+
   itRunsMainFeatures(shell);
   return shell;
 }

@@ -17,6 +17,7 @@ const files = [
   "held-arrays",
   "tracebacks",
   "call-warnings",
+  "module-edits",
 ];
 
 export async function testFunctionsOn(release: string): Promise<void> {
@@ -31,7 +32,4 @@ export async function testFunctionsOn(release: string): Promise<void> {
       await import(`../python/${file}.test.ts`);
     });
   }
-  describe("python-edits", async () => {
-    await import("../rerun/python-edits.test.js");
-  });
 }

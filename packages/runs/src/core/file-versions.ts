@@ -52,6 +52,8 @@ export type FileEntries = readonly (readonly [path: string, versions: readonly F
 export class FileTable {
   /** True if the table has unsaved changes. */
   isChanged = false;
+  /** Set once every hash that a result needs has been looked up. Until then, all are stored. */
+  knowsUses = false;
   readonly #versions: Map<string, FileVersion[]>;
   /**
    * The hashed versions that were looked up. Other hashes match no result or current file, and need not be
@@ -120,7 +122,7 @@ export class FileTable {
   /** Returns the entries to store: accepted versions, and hashes that are still in use. */
   entries(): FileEntries {
     const isKept = (candidate: FileVersion) =>
-      candidate.from !== undefined || this.#inUse.has(candidate);
+      !this.knowsUses || candidate.from !== undefined || this.#inUse.has(candidate);
     return [...this.#versions]
       .map(([path, versions]) => [path, versions.filter(isKept)] as const)
       .filter(([, versions]) => versions.length > 0);

@@ -331,6 +331,7 @@ class Planner {
       outputs: this.#outputs,
       verdicts: this.#verdicts,
       isRemoved,
+      shown: this.#desired.shown,
     });
     const stale = new Map(found.map((one) => [one.path, one]));
     for (const [path, { findings, maker }] of stale) {

@@ -12,6 +12,7 @@ interface RunView {
   readonly verdicts: Verdicts;
   /** Whether a call is no longer among the inputs. */
   isRemoved(id: number): boolean;
+  shown(path: string): string;
 }
 
 const otherArguments: Finding = {
@@ -21,9 +22,17 @@ const otherArguments: Finding = {
   differences: [],
 };
 
+/** An attempt that failed on a stale output may have written to the very database whose change made it stale. */
+function hiddenChanges(path: string, maker: Attempt, last: Attempt | undefined): string[] {
+  if (last === undefined || last.hasSucceeded || !last.stale.includes(path)) return [];
+  const updated = ({ used }: Attempt) =>
+    used.flatMap(([kind, name]) => (kind === "updated" ? name : []));
+  return updated(last).filter((name) => name !== path && updated(maker).includes(name));
+}
+
 export function findStaleOutputs(
   { observations, today, isIgnored, scripts }: Evidence,
-  { outputs, verdicts, isRemoved }: RunView,
+  { outputs, verdicts, isRemoved, shown }: RunView,
 ): (StaleOutput & { readonly findings: readonly Finding[] })[] {
   const findingsByMaker = new Map<Attempt, readonly Finding[]>();
   let inUse: ReadonlySet<string> | undefined;
@@ -51,6 +60,9 @@ export function findStaleOutputs(
       ),
       ...(overwritten === "as left" ? [] : overwritten),
       ...(isOrphan ? [otherArguments] : []),
+      ...hiddenChanges(path, maker, observations.attempts.get(maker.id)?.at(-1)).map(
+        (file): Finding => ({ ...otherArguments, reason: `${shown(file)} changed` }),
+      ),
     ];
     const reason = findings[0]?.reason;
     const scope = isOrphan ? "any" : overwritten === "as left" ? undefined : "maker";

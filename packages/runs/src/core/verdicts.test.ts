@@ -275,6 +275,21 @@ describe("a call's own earlier output", () => {
     expect(run.plan({ update: true })).toMatchObject({ stuck: [], staleOutputs: [], pending: [0] });
   });
 
+  test("stays outdated after the failed call has written to the changed database", () => {
+    const run = runWithoutNames(["a"], "all.db");
+    const updating = (text: string) => ({
+      outputs: [run.output("all.db", text, "updated")],
+      used: run.seen("updated all.db"),
+    });
+    run.run(() => {
+      const { outputs, used } = updating("seen");
+      return { used, outputs: [...outputs, run.output("model", "1")] };
+    });
+    run.edit("all.db=corrected");
+    run.run(() => ({ ...updating("seen again"), state: "failed", stale: [absolute("model")] }));
+    expect(run.verdicts()).toEqual(["stuck on model: all.db changed"]);
+  });
+
   test("stops an update if the code that made it has changed", () => {
     const run = failedOnModel((one) => Object.assign(one, { code: "second" }));
     expect(run.verdicts()).toEqual(["stuck on model: made by an earlier version of the code"]);

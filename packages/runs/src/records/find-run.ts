@@ -102,7 +102,7 @@ export function nameText(name: string, frontend?: Frontend): string {
  *
  * @throws NoRunError
  */
-export async function reopenRun({ paths }: StoredRun): Promise<StoredRun> {
+export async function reopenRun({ paths }: Pick<StoredRun, "paths">): Promise<StoredRun> {
   const run = await readRunFile(paths.run);
   if (run === undefined) throw new NoRunError(paths.folder, "no longer holds a run");
   return knownRun(run, paths.folder, paths.records !== mainRecords(paths.folder));

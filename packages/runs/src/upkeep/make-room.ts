@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { cleanUp, existsNow, isOutOfSpace, systemErrorCode } from "@acme/runtime/files";
 import { replacedLimits } from "../limits.js";
 import { reopenRun } from "../records/find-run.js";
+import { readRunFile } from "../records/run-description.js";
 import type { StoredRun } from "../records/run-file.js";
 import type { Ownership } from "../records/run-owner.js";
 import type { RunPaths } from "../records/run-paths.js";
@@ -15,7 +16,10 @@ export const lacksRoom = (error: unknown): boolean =>
   isOutOfSpace(error) || systemErrorCode(error) === "disk-full";
 
 /** @returns whether there was anything to delete */
-export async function deleteReplaced(owner: Ownership, storedRun: StoredRun): Promise<boolean> {
+export async function deleteReplaced(
+  owner: Pick<Ownership, "delete">,
+  storedRun: StoredRun,
+): Promise<boolean> {
   const { run, paths } = storedRun;
   if (run.output !== "packed") return existsNow(paths.replaced) && owner.delete(paths.replaced);
   // Only whole packs can go. Workers append to those of the latest revision alone.
@@ -33,8 +37,10 @@ export async function deleteReplaced(owner: Ownership, storedRun: StoredRun): Pr
  * Deletes replaced results unless there is room for a run's small records. A quota shows only in a failed write,
  * and even becoming the run's owner needs a file.
  */
-export async function ensureRoomForRecords({ records, replaced }: RunPaths): Promise<void> {
-  if (!existsNow(replaced)) return;
+export async function ensureRoomForRecords(runPaths: RunPaths): Promise<void> {
+  const { records, replaced } = runPaths;
+  const run = await readRunFile(runPaths.run).catch(() => undefined);
+  if (run?.output === "packed" ? !run.revision : !existsNow(replaced)) return;
   const paths = Array.from({ length: replacedLimits.probeFiles }, () =>
     join(records, `.room.${process.pid}.${randomUUID()}.tmp`),
   );
@@ -42,6 +48,9 @@ export async function ensureRoomForRecords({ records, replaced }: RunPaths): Pro
   const bytes = randomBytes(replacedLimits.probeBytes / paths.length);
   const writes = await Promise.allSettled(paths.map((path) => writeFile(path, bytes)));
   await Promise.all(paths.map((path) => cleanUp(path)));
-  if (writes.some((one) => one.status === "rejected" && lacksRoom(one.reason)))
-    await rm(replaced, { recursive: true, force: true });
+  if (!writes.some((one) => one.status === "rejected" && lacksRoom(one.reason))) return;
+  const anyone = {
+    delete: (path: string) => rm(path, { recursive: true, force: true }).then(() => true),
+  };
+  await deleteReplaced(anyone, await reopenRun({ paths: runPaths }));
 }

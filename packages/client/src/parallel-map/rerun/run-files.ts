@@ -188,6 +188,7 @@ async function lookAtObserved(
   for (const [path, { stamp }] of observations.outputs) {
     if (stamp !== undefined && survey.present.has(path)) table.withHash(path, stamp);
   }
+  table.knowsUses = true;
 }
 
 /** As in `.gitignore`, a pattern without a slash matches at any depth, and a folder matches all below it. */

@@ -83,7 +83,11 @@ export class SessionFiles {
     this.record = record;
     this.sources = sources;
     const { survey } = run.planned?.compared.files ?? {};
-    const isTracked = (path: string) => record.table.latest(path) !== undefined;
+    const accepted = new Set(
+      record.acceptances.flatMap(({ states }) => states.map(([, path]) => path)),
+    );
+    const isTracked = (path: string) =>
+      accepted.has(path) || record.table.latest(path) !== undefined;
     this.#smallFileHashing = survey?.hashRest(isTracked) ?? Promise.resolve([]);
   }
 

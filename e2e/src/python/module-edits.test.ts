@@ -1,8 +1,8 @@
 // Which edits of Python modules cost a call.
 import { test } from "vitest";
-import { testedPython } from "../python/tested-python.js";
+import { type CodeCase, followEdits } from "../rerun/fixtures/edited-code.js";
 import { firstInCi } from "../soak-mode.js";
-import { type CodeCase, followEdits } from "./fixtures/edited-code.js";
+import { testedPython } from "./tested-python.js";
 
 const python = testedPython();
 
