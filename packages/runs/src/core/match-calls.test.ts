@@ -11,3 +11,12 @@ test("equal arguments match by occurrence, and numbers are never reused", () => 
   expect(second).toMatchObject({ ids: [0, 2, 4, 1], removed: [{ id: 3, key: "c", revision: 1 }] });
   expect([[...second.added], [...second.returned.keys()]]).toEqual([[4], [1, 2]]);
 });
+
+test("a call keeps its number if only an unused part has changed, also while it was removed", () => {
+  const stored = { keys: ["a1", "a2", "b1"], usedKeys: ["a", "a", "b"], removed: [], revision: 0 };
+  const first = matchCalls(stored, ["a3", "a1"], ["a", "a"]);
+  expect(first).toMatchObject({ ids: [1, 0], dropped: [2] });
+  const next = { ...first, keys: ["a3", "a1"], usedKeys: ["a", "a"], revision: 1 };
+  const second = matchCalls(next, ["a3", "a1", "b2", "c1"], ["a", "a", "b", "c"]);
+  expect([second.ids, [...second.returned.keys()]]).toEqual([[1, 0, 2, 3], [2]]);
+});

@@ -5,6 +5,8 @@ import { addTo } from "@acme/runtime/values";
 export interface RemovedCall {
   readonly id: number;
   readonly key: string;
+  /** The key of the part of its arguments that its command used, if that is not all. */
+  readonly usedKey?: string | undefined;
   /** The last revision that included this call. */
   readonly revision: number;
 }
@@ -39,6 +41,8 @@ export interface StoredCalls extends CallList {
   readonly keys: readonly string[];
   /** Alternative keys for the same calls, with paths adjusted because the project has moved. */
   readonly movedKeys?: readonly string[] | undefined;
+  /** For a command, the keys without the fields that it does not use. */
+  readonly usedKeys?: readonly string[] | undefined;
   readonly revision: number;
 }
 
@@ -56,32 +60,43 @@ export interface MatchedCalls extends CallList {
 /**
  * Matches calls by key. Calls with equal arguments are matched in order of occurrence.
  *
- * @param formerKeys - the keys that an earlier version of acme gave the same calls
+ * @param otherKeys - for the calls that their own key does not match: the keys that an earlier version of acme
+ *   gave them, or those without the fields that a command does not use
  */
 export function matchCalls(
   stored: StoredCalls,
   keys: readonly string[],
-  formerKeys: readonly string[] = [],
+  otherKeys: readonly string[] = [],
 ): MatchedCalls {
-  const { revision, movedKeys = [] } = stored;
-  const storedCalls = stored.keys.map((key, at) => ({ id: taskIdAt(stored, at), key, revision }));
+  const { revision, movedKeys = [], usedKeys = [] } = stored;
+  const storedCalls = stored.keys.map((key, at): RemovedCall => {
+    const usedKey = usedKeys[at] ?? key;
+    return { id: taskIdAt(stored, at), key, revision, ...(usedKey !== key && { usedKey }) };
+  });
   const movedCalls = movedKeys.map((key, at) => ({ id: taskIdAt(stored, at), key }));
   const knownCalls = [...storedCalls, ...stored.removed];
+  const byUsedKey = (calls: readonly RemovedCall[]) =>
+    calls.flatMap(({ id, usedKey }) => (usedKey === undefined ? [] : { id, key: usedKey }));
+  const candidates = [
+    ...[storedCalls, movedCalls, byUsedKey(storedCalls)],
+    ...[stored.removed, byUsedKey(stored.removed)],
+  ].flat();
   // For each key, a stack of its call numbers, with the first occurrence on top.
   const idsByKey = new Map<string, number[]>();
-  for (const { id, key } of [...storedCalls, ...movedCalls, ...stored.removed].reverse()) {
-    addTo(idsByKey, key, id);
-  }
+  for (const { id, key } of candidates.reverse()) addTo(idsByKey, key, id);
   const matched = new Set<number>();
   const added = new Set<number>();
   const takeId = (key: string | undefined) => {
     const stack = (key !== undefined && idsByKey.get(key)) || [];
     while (matched.has(stack.at(-1) as number)) stack.pop();
-    return stack.pop();
+    const id = stack.pop();
+    if (id !== undefined) matched.add(id);
+    return id;
   };
-  const ids = keys.map((key, at) => {
-    const id = takeId(key) ?? takeId(formerKeys[at]) ?? knownCalls.length + added.size;
-    (id < knownCalls.length ? matched : added).add(id);
+  // Own keys go first, or a new replicate could take the number, and so the seed, of an unchanged one.
+  const ids = keys.map(takeId).map((ownId, at) => {
+    const id = ownId ?? takeId(otherKeys[at]) ?? knownCalls.length + added.size;
+    if (id >= knownCalls.length) added.add(id);
     return id;
   });
   const restored = stored.removed.filter(({ id }) => matched.has(id));

@@ -12,8 +12,14 @@ const keyChars = 44;
 const hashIfLong = (text: string): string =>
   text.length < keyChars ? text : createHash("sha256").update(text).digest("base64");
 
-/** @throws FunctionShipError for arguments that cannot leave the process */
-export async function callKeys(inputs: Inputs): Promise<string[]> {
+/**
+ * @param usedPart - reduces an argument, given with its position, to what is to count
+ * @throws FunctionShipError for arguments that cannot leave the process
+ */
+export async function callKeys(
+  inputs: Inputs,
+  usedPart?: (argument: unknown, at: number) => unknown,
+): Promise<string[]> {
   const { snapshot, count } = inputs;
   // Cache the keys of shared values, so that each is encoded only once.
   const keyCache = new Map<unknown, string>();
@@ -33,7 +39,8 @@ export async function callKeys(inputs: Inputs): Promise<string[]> {
   const keys: string[] = [];
   for (let index = 0; index < count; index++) {
     let text = "";
-    const args = callArguments(inputs, index);
+    const all = callArguments(inputs, index);
+    const args = usedPart ? all.map(usedPart) : all;
     // For Python inputs, use only the references (the last argument), since labels do not identify values.
     for (const argument of inputs.layout.isLabelled ? args.slice(-1) : args)
       text += `${await argumentKey(argument)},`;

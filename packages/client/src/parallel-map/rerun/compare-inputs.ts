@@ -24,6 +24,7 @@ import {
 } from "./pickled-changes.js";
 import { getLegacyMap } from "./pickled-map.js";
 import { restoreInputs } from "./restore-run.js";
+import { usedPartOfArguments } from "./used-fields.js";
 
 export interface InputsComparison extends MatchedCalls {
   /** Phrases that describe the differences. Empty if the calls and their order are the same. */
@@ -87,9 +88,14 @@ export async function compareInputs(
   const movedKeys =
     storedInputs && move && (await callKeys(await restoreInputs(storedRun, { move })));
   const keys = await callKeys(inputs);
-  const storedCalls = { ...calls, keys: earlierKeys, movedKeys, revision: run.revision ?? 0 };
+  const usedPart = await usedPartOfArguments({ fn, options }, storedRun);
+  const usedKeys = usedPart && storedInputs && (await callKeys(storedInputs, usedPart));
+  const revision = run.revision ?? 0;
+  const storedCalls = { ...calls, keys: earlierKeys, movedKeys, usedKeys, revision };
   const legacyInputs = getLegacyMap(fn)?.inputs;
-  const matched = matchCalls(storedCalls, keys, legacyInputs && (await callKeys(legacyInputs)));
+  const otherKeys =
+    (legacyInputs ?? usedPart) && (await callKeys(legacyInputs ?? inputs, usedPart));
+  const matched = matchCalls(storedCalls, keys, otherKeys);
   const differences = describeDifferences(matched, hasCountChanged ? countsText : undefined);
   if (differences.length > 0 && storedInputs) {
     // Python values are identified by references, whose format differs between releases. Compare them in

@@ -116,12 +116,13 @@ async function commandCode(command: CommandSpec): Promise<Code> {
   return { hash: createHash("sha256").update(JSON.stringify(hashedSpec)).digest("hex"), frames };
 }
 
-/** Reads the latest version of a run's function. `command` is set if it is a command. */
+/** Reads a version of a run's function, by default the latest. `command` is set if it is a command. */
 async function readCode(
   { run, paths }: Pick<StoredRun, "run" | "paths">,
   move: Move | undefined,
+  version = run.code.at(-1),
 ): Promise<Code & { readonly command?: CommandSpec }> {
-  const { sha256 = "", stored = sha256 } = run.code.at(-1) ?? {};
+  const { sha256 = "", stored = sha256 } = version ?? {};
   const rawFrames = readFrames(codePath(paths, stored));
   const frames = relocate(rawFrames, import.meta.url, move);
   const legacyFrames = olderCommandFrames(frames);
@@ -162,6 +163,15 @@ export async function readPickledFunction(
 /** Returns the command of a run, or undefined if it has a function. */
 export const storedCommand = async (storedRun: StoredRun): Promise<CommandSpec | undefined> =>
   (await readCode(storedRun, undefined)).command;
+
+/** Returns every command that a run has had. An entry is undefined for a function, or if it cannot be read. */
+export async function storedCommands(storedRun: StoredRun): Promise<(CommandSpec | undefined)[]> {
+  const byFile = new Map(storedRun.run.code.map((one) => [one.stored ?? one.sha256, one]));
+  const reads = [...byFile.values()].map((one) =>
+    readCode(storedRun, undefined, one).catch(() => undefined),
+  );
+  return (await Promise.all(reads)).map((code) => code?.command);
+}
 
 type StoredData = Partial<PythonFunctionInfo> & { readonly command?: CommandSpec };
 
