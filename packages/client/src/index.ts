@@ -262,6 +262,7 @@ export { namesColumn, usesColumn } from "./parallel-map/inputs/used-columns.js";
 export { readBatchScript } from "./parallel-map/rerun/batch-script-files.js";
 export type { ScriptText } from "./parallel-map/rerun/mentioned-files.js";
 export { doubtAdvice } from "./parallel-map/rerun/refusal.js";
+export { identifyScript } from "./parallel-map/rerun/script-identity.js";
 export { scriptVariables } from "./parallel-map/rerun/script-variables.js";
 export type { WaitingSubmission } from "./parallel-map/status/waiting-submissions.js";
 export type {

@@ -5,7 +5,7 @@ import { addEnvironmentOptions, readHeader } from "./directives.js";
 import { rejectUnsupportedDirectives, slurmOptions } from "./resources.js";
 import { findMaskingCommand, jobUsageWarnings } from "./script-habits.js";
 
-const read = (lines: string) => readHeader(`#!/bin/sh\n#SBATCH ${lines}`, "job.sh").directives;
+const read = (lines: string) => readHeader(`#!/bin/sh\n#SBATCH ${lines}`, "job.sh");
 
 it("reads directives up to the first command, and lets variables override them", () => {
   const directives = read(`-c4 --job "a #b" -Osp long # -t 1\n\n#SBATCH --mem 1G\nls\n#SBATCH -n2`);

@@ -89,10 +89,9 @@ function findLongOption(prefix: string) {
 /**
  * Reads the `#SBATCH` lines that come before the first command.
  *
- * @returns also the script without these lines
  * @throws MapUsageError
  */
-export function readHeader(text: string, name: string) {
+export function readHeader(text: string, name: string): Directives {
   const directives: Directives = new Map();
   const lines = text.split("\n");
   const firstCommand = lines.findIndex((line) => /^\s*[^\s#]/.test(line));
@@ -111,12 +110,7 @@ export function readHeader(text: string, name: string) {
       throw new MapUsageError(`${name}, line ${at + 1}: ${(error as Error).message}`);
     }
   }
-  // People disable a directive by adding a second `#` or a space.
-  const body = [
-    ...header.filter((line) => !/^[#\s]+SBATCH/.test(line)),
-    ...lines.slice(header.length),
-  ];
-  return { directives, body: body.join("\n") };
+  return directives;
 }
 
 /** A backslash escapes the next character, also in quotes. Any other `#` outside of quotes starts a comment. */

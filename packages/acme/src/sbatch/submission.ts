@@ -5,6 +5,7 @@ import { hostname } from "node:os";
 import { basename, join, resolve } from "node:path";
 import {
   type BatchScript,
+  identifyScript,
   mapLimits,
   readBatchScript,
   type ScriptText,
@@ -56,7 +57,7 @@ export function readSubmission(
   bytes = readScript(path),
 ): Submission {
   const text = bytes.toString();
-  const { directives } = readHeader(text, path);
+  const directives = readHeader(text, path);
   addEnvironmentOptions(process.env, directives);
   for (const [name, value] of cliDirectives) setDirective(directives, name, value);
   rejectUnsupportedDirectives(directives);
@@ -172,45 +173,35 @@ export function describeScript(submission: Submission, settings: ScriptSettings)
   const { arrayId, isJobPerCall, mayGetMoreTime } = settings;
   const { cpusPerNode, hasMemoryPerCpu, minutes = Number.POSITIVE_INFINITY } = callSize(directives);
   const names = scriptVariables(submission.texts, Object.keys(exports));
-  const formerVariables = variablesInIdentity(settings.earlier);
-  const bytes = submission.bytes.toString("latin1");
-  const input = directives.get("input");
-  const identity = [
-    readHeader(bytes, submission.path).body,
-    exports,
-    formerVariables,
-    input,
-    submission.dependsOnRange && array && rangeVariables(array),
-    code.includes("SLURM_JOB_NAME") && submission.jobName,
-  ];
+  const described = {
+    bytes: submission.bytes.toString("latin1"),
+    input: directives.get("input"),
+    variables: buildVariables(submission, arrayId),
+    countedVariables: [
+      ...Object.keys(exports),
+      ...(submission.dependsOnRange && array ? Object.keys(rangeVariables(array)) : []),
+      ...(code.includes("SLURM_JOB_NAME") ? ["SLURM_JOB_NAME"] : []),
+    ],
+  };
   const hasTimeLimit = !mayGetMoreTime && minutes * 60_000 < mapLimits.timeLimitMaxMs - 60_000;
   return {
-    identity: hash("sha256", JSON.stringify(identity)),
-    bytes,
+    ...described,
+    ...identifyScript(described, settings.earlier),
     arrayId,
     cpusPerNode,
     hasMemoryPerCpu,
     isJobPerCall,
     inherited: Object.fromEntries(names.map((name) => [name, variableState(name)])),
-    formerVariables,
-    input,
     files,
     output: directives.get("output") ?? (array ? "slurm-%A_%a.out" : "slurm-%j.out"),
     error: directives.get("error"),
     appends: isAppendMode(directives),
-    variables: buildVariables(submission, arrayId),
     jobIdVariables: jobIdVariables.filter((name) => code.includes(name)),
     scratchVariables: scratchVariablesIn(code),
     timeLimitMs: hasTimeLimit ? minutes * 60_000 : undefined,
     warning: parseBatchSignal(directives.get("signal") ?? ""),
     mayRequeue: !directives.has("no-requeue"),
   };
-}
-
-function variablesInIdentity(earlier: BatchScript | undefined): Readonly<Record<string, string>> {
-  const { inherited = {}, lateVariables = {}, formerVariables } = earlier ?? {};
-  const entries = Object.entries(inherited).filter(([name]) => !Object.hasOwn(lateVariables, name));
-  return formerVariables ?? Object.fromEntries(entries);
 }
 
 function isAppendMode(directives: Directives): boolean | undefined {

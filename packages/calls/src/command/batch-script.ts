@@ -66,12 +66,10 @@ export interface BatchScript extends ScriptJobShape {
   readonly scratchVariables?: readonly string[];
   /** The states of the variables that the script takes from the submitting shell, by variable name. */
   readonly inherited: Readonly<Record<string, string>>;
-  /**
-   * Earlier releases had `inherited` in `identity`, except for `lateVariables`. A run that one of them began
-   * keeps that part in `formerVariables`, so that its identity stays the same.
-   */
-  readonly formerVariables?: Readonly<Record<string, string>>;
-  readonly lateVariables?: Readonly<Record<string, string>>;
+  /** Those of `variables.always` that are part of `identity`. Undefined in runs of earlier releases. */
+  readonly countedVariables?: readonly string[];
+  /** If an earlier release began the run: the identity of its last script, and today's hash of that script. */
+  readonly adopted?: { readonly identity: string; readonly hash: string } | undefined;
   /** The `--time` of a call. Undefined if only SLURM limits it. */
   readonly timeLimitMs: number | undefined;
   /** `--signal=B:…`. SLURM would send it to the worker, so the worker sends it to the script instead. */

@@ -34,6 +34,7 @@ import { getPythonInfo, python, pythonFromText } from "../../python/python-funct
 import { namedArgumentsMarker } from "../../python/shell-inputs.js";
 import { changedParts, partialCompareWarning } from "./pickled-changes.js";
 import { getLegacyMap } from "./pickled-map.js";
+import { scriptChanges } from "./script-identity.js";
 
 type Frames = readonly Uint8Array[];
 
@@ -202,8 +203,8 @@ export async function codeDifferences(
     if ((await readCode(storedRun, undefined)).hash === code.hash) return [];
     const storedCode = await readCode(storedRun, move);
     if (storedCode.hash === code.hash) return [];
-    if (storedCode.command?.script)
-      return ["the script, or an argument or range that it uses, changed"];
+    const command = storedCode.command?.script && (await decodeData(code.frames))?.command;
+    if (storedCode.command && command) return scriptChanges(storedCode.command, command);
     if (storedCode.command !== undefined)
       return ["the command, its options or its directory changed"];
     const changes =
