@@ -39,6 +39,17 @@ it("adds indices, and refuses a repeat after its list has changed", async () => 
   );
 });
 
+it("drops an index when the script's own range is shortened, until it is extended again", async () => {
+  const { acme, script, submit } = project("echo $SLURM_ARRAY_TASK_ID");
+  expect(await submit()).toBe("1,2");
+  script("--array=1%4");
+  const { stderr } = await acme.run("sbatch", "--local", "--wait", "job.sh");
+  expect(stderr).toContain("index 2 is removed from the run");
+  expect(await acme.describe(".acme-sbatch/job.sh")).toMatchObject({ calls: 1, done: 1 });
+  script("--array=1-3");
+  expect(await submit()).toBe("3");
+});
+
 itInSoak("watches a glob, except for the files that the run writes", async () => {
   const body = `all=(- data/*.txt); f=\${all[$SLURM_ARRAY_TASK_ID]}; cp $f data/z$SLURM_ARRAY_TASK_ID.txt; echo $f`;
   const { acme, write, submit } = project(body);

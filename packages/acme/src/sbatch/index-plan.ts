@@ -3,7 +3,10 @@
 // Example: indices 1 to 4 have failed, and the command has `--array=1`. The run keeps all four as its inputs. A
 // plain command computes all four, three of them as earlier ones. With `--only` it leaves those three out.
 import type { UpdatePlan } from "@acme/client";
+import { orElse } from "@acme/runtime/values";
 import { MapUsageError } from "../errors.js";
+import { parseArray } from "./directive-values.js";
+import { readHeader } from "./directives.js";
 import type { Submission } from "./submission.js";
 
 export interface IndexState {
@@ -16,16 +19,51 @@ export interface IndexState {
   readonly action: "kept" | "computed" | "left out";
 }
 
-export const requestedIndices = ({ array }: Submission): readonly number[] => array?.indices ?? [0];
+export const requestedIndices = ({ array }: Pick<Submission, "array">): readonly number[] =>
+  array?.indices ?? [0];
 
-/** Another range adds to the indices of the run, unless the script's results depend on the range. */
-export function mergeIndices(submission: Submission, storedCalls: readonly unknown[][]): number[] {
+/** The run that a command repeats. */
+export interface EarlierIndices {
+  readonly indices: readonly number[];
+  /** The text of its last script. */
+  readonly text: string;
+}
+
+/**
+ * Another range adds to the indices of the run, unless the script's results depend on the range.
+ *
+ * @returns the indices that the run will have, and those that leave it because the script's own line was shortened
+ */
+export function mergeIndices(
+  submission: Pick<Submission, "array" | "dependsOnRange" | "text">,
+  earlier: EarlierIndices,
+): { indices: number[]; removed: number[] } {
+  const requested = new Set(requestedIndices(submission));
+  const excluded = excludedByLine(submission.text, earlier);
+  const others = earlier.indices.filter((index) => !requested.has(index));
   const keepsEarlier = submission.array !== undefined && !submission.dependsOnRange;
-  const storedIndices = storedCalls.flatMap(
-    ([input]) => (input as { index?: number })?.index ?? [],
+  const kept = keepsEarlier ? others.filter((index) => !excluded.has(index)) : [];
+  return {
+    indices: [...kept, ...requested].sort((a, b) => a - b),
+    removed: others.filter((index) => excluded.has(index)),
+  };
+}
+
+/** The indices of a script's `#SBATCH --array` line. The command line may override one that is only a placeholder. */
+const indicesOfLine = (text: string): readonly number[] =>
+  orElse(() => parseArray(readHeader(text, "").get("array") ?? "").indices, []);
+
+/** A line that leaves its first index for new ones has moved on to another batch, even if the two overlap. */
+function excludedByLine(text: string, earlier: EarlierIndices): Set<number> {
+  const [before, now] = [indicesOfLine(earlier.text), indicesOfLine(text)];
+  const [inLine, inRun] = [new Set(now), new Set(earlier.indices)];
+  const last = before.at(-1) ?? -1;
+  const staysInRun = now.every(
+    (index) => index <= last && (index >= (before[0] as number) || inRun.has(index)),
   );
-  const all = new Set([...(keepsEarlier ? storedIndices : []), ...requestedIndices(submission)]);
-  return [...all].sort((a, b) => a - b);
+  const isShortened =
+    before.some((index) => inLine.has(index)) && (now[0] === before[0] || staysInRun);
+  return new Set(isShortened ? before.filter((index) => !inLine.has(index)) : []);
 }
 
 /**

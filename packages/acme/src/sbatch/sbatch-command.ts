@@ -46,6 +46,7 @@ import {
   firstRunWarnings,
   followText,
   print,
+  removedNotes,
   submittedText,
   thenWarning,
   unfinishedText,
@@ -166,8 +167,12 @@ class SbatchCommand {
     const { directives, args } = this.#submission;
     const cwd = directives.get("chdir");
     const fn = batchCommand(script, [this.#name, ...args], { cwd, needs, makes });
-    const indices = mergeIndices(this.#submission, (await storedRun?.calls()) ?? []);
-    return { indices, pmap: new ParallelMap(fn, { index: each(indices) }) };
+    const storedCalls = (await storedRun?.calls()) ?? [];
+    const { indices, removed } = mergeIndices(this.#submission, {
+      indices: storedCalls.flatMap(([input]) => (input as { index?: number })?.index ?? []),
+      text: storedRun?.script?.bytes ?? "",
+    });
+    return { indices, removed, pmap: new ParallelMap(fn, { index: each(indices) }) };
   }
 
   /** Compares the command with the run, without changing anything. */
@@ -177,7 +182,7 @@ class SbatchCommand {
     { stored, isOnly, redo }: { stored: StoredRun; isOnly: boolean; redo?: SbatchFlags["redo"] },
   ) {
     const { acceptNewCode, acceptChanges, update } = this.#flags;
-    const { indices, pmap } = await this.#createMap(script, stored);
+    const { indices, removed, pmap } = await this.#createMap(script, stored);
     const isWaiting =
       this.#submission.directives.has("dependency") || this.#commandLine.waited !== undefined;
     const resume = {
@@ -190,7 +195,7 @@ class SbatchCommand {
     const plan = stored && (await pmap.plan({ ...options, resume }));
     const states = indexStates(indices, plan, { own: requestedIndices(this.#submission), isOnly });
     if (isOnly && typeof redo === "object") rejectRedoOutsideRange(states, redo);
-    return { pmap, resume, plan, states };
+    return { pmap, resume, plan, states, removed };
   }
 
   /** Returns the error for outdated or doubtful results about which the user has not decided, if there are any. */
@@ -224,7 +229,7 @@ class SbatchCommand {
     const { directives, jobName } = this.#submission;
     // The indices that have failed while this command waited belong to another command.
     const isOnly = this.#flags.only === true || this.#commandLine.waited !== undefined;
-    const { pmap, resume, plan, states } = await this.#plan(script, options, {
+    const { pmap, resume, plan, states, removed } = await this.#plan(script, options, {
       stored: storedRun,
       isOnly,
       redo,
@@ -232,7 +237,7 @@ class SbatchCommand {
     const jobPerCallReason = local ? undefined : this.#jobPerCallReason;
     if (dryRun) {
       if (jobPerCallReason) print(`each index gets a job of its own, because ${jobPerCallReason}`);
-      for (const line of dryRunLines(script, states, options)) print(line);
+      for (const line of dryRunLines(script, { states, removed }, options)) print(line);
       await pmap.compute({ ...options, resume: { ...resume, isRepeat: false, plan: true } });
       return undefined;
     }
@@ -262,13 +267,7 @@ class SbatchCommand {
     const [run, outcomeJob] = await this.#withOutcomeJob(work, (outcomeJob) =>
       pmap.detach({ ...detachOptions, script: { outcomeJob, only } }),
     );
-    const summary = {
-      name: this.#name,
-      states,
-      plan,
-      jobPerCallReason,
-      outcomeJob,
-    };
+    const summary = { name: this.#name, states, removed, plan, jobPerCallReason, outcomeJob };
     if (isComplete) this.#print(upToDateText(summary, this.#submission));
     else await this.#printSubmitted(submittedText(summary));
     const mail = run.job && beginMailCommand(directives, jobName, run.job);
@@ -309,7 +308,7 @@ class SbatchCommand {
           "for it. Submit this when the run has ended, or give another --output-dir",
       );
     }
-    const { plan, states } = await this.#plan(script, options, {
+    const { plan, states, removed } = await this.#plan(script, options, {
       stored: storedRun,
       isOnly: true,
       redo,
@@ -324,9 +323,8 @@ class SbatchCommand {
       submitAfterRun(resolve(this.#folder), { ...waitingSubmission, outcomeJob }),
     );
     const jobNote = job === undefined ? "" : `, for which job ${job} stands,`;
-    await this.#printSubmitted(
-      `${waitingSubmission.text}${jobNote} will be submitted when its running indices have ended`,
-    );
+    const text = `${waitingSubmission.text}${jobNote} will be submitted when its running indices have ended`;
+    await this.#printSubmitted([text, ...removedNotes(removed)].join("; "));
     // A plan also shows outdated results, which remain if the waiting command is refused.
     const unfinished = async () => {
       const planOptions = { stored: await this.#storedRun(), isOnly: true };

@@ -34,6 +34,8 @@ export function thenWarning(command: string | undefined): string[] {
 export interface SubmissionSummary {
   readonly name: string;
   readonly states: readonly IndexState[];
+  /** The indices that leave the run. */
+  readonly removed: readonly number[];
   /** Undefined for a new run. */
   readonly plan: UpdatePlan | undefined;
   /** Why each index gets a job of its own, if it does. */
@@ -63,8 +65,16 @@ function earlierIndicesNotes(states: readonly IndexState[]): string[] {
     : [`left out without a result: ${indicesText}`];
 }
 
+export function removedNotes(indices: readonly number[]): string[] {
+  if (indices.length === 0) return [];
+  const verb = indices.length === 1 ? "is" : "are";
+  return [
+    `${indicesName(indices)} ${verb} removed from the run, because the script's --array line was shortened`,
+  ];
+}
+
 export function submittedText(summary: SubmissionSummary): string {
-  const { name, states, plan, jobPerCallReason, outcomeJob } = summary;
+  const { name, states, removed, plan, jobPerCallReason, outcomeJob } = summary;
   const { kept = 0, outdated = [] } = plan ?? {};
   const reasons = outdated.slice(0, sbatchLimits.maxListedReasons).map(({ reason }) => reason);
   const toCompute = withAction(states, "computed");
@@ -72,6 +82,7 @@ export function submittedText(summary: SubmissionSummary): string {
   return [
     outcomeJob === undefined ? head : `${head}, for which job ${outcomeJob} stands`,
     ...earlierIndicesNotes(states),
+    ...removedNotes(removed),
     ...(reasons.length === 0 ? [] : [`outdated: ${reasons.join(", ")}`]),
     ...(kept === 0 ? [] : [`${pluralize(kept, "result")} kept from before`]),
     ...(jobPerCallReason === undefined
@@ -81,7 +92,7 @@ export function submittedText(summary: SubmissionSummary): string {
 }
 
 export function upToDateText(
-  { name, states }: SubmissionSummary,
+  { name, states, removed }: SubmissionSummary,
   { array, dependsOnRange }: Submission,
 ): string {
   const kept = withAction(states, "kept");
@@ -91,6 +102,7 @@ export function upToDateText(
   return [
     `nothing was submitted: ${formatIndices(kept)} of ${name} ${verb} succeeded before`,
     ...earlierIndicesNotes(states),
+    ...removedNotes(removed),
     `to compute index ${index} again, add ${only}--redo ${id}`,
   ].join("; ");
 }
@@ -128,7 +140,7 @@ export function firstRunWarnings({ text, code, directives, args }: Submission): 
 
 export function dryRunLines(
   { output, error, files }: BatchScript,
-  states: readonly IndexState[],
+  { states, removed }: Pick<SubmissionSummary, "states" | "removed">,
   options: DetachOptions,
 ): string[] {
   const indices = states.map(({ index }) => index);
@@ -160,6 +172,7 @@ export function dryRunLines(
     [
       `to compute: ${toCompute.length === 0 ? "nothing" : formatIndices(toCompute)}`,
       ...earlierIndicesNotes(states),
+      ...removedNotes(removed),
     ].join("; "),
     `logs: ${output}${error ? ` and ${error}` : ""}`,
     `paths in the script: ${paths.join(", ") || "none"}`,
