@@ -142,7 +142,7 @@ itInSoak("reports that a list has only grown, unless something else has changed 
   await submit();
   write("list", "a\nb\nc\n");
   expect((await submit("--array=3")).stderr).toMatch(
-    /because list has only grown.*--accept-new-code.*--update/,
+    /may be outdated: list has only grown.*--accept-changes.*--redo doubtful/,
   );
   write("unit", "s\n");
   expect((await submit("--array=3")).stderr).toMatch(/are outdated.*--update.*--accept-changes/);

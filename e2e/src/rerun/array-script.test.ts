@@ -59,7 +59,7 @@ itInSoak("watches a glob, except for the files that the run writes", async () =>
   write("data/notes.md", "");
   expect(await submit()).toBe("");
   write("data/a.txt", "a");
-  expect(await submit()).toContain("data/a.txt changed");
+  expect(await submit()).toContain("data/a.txt is new");
   expect(await submit("--update")).toBe("data/a.txt,data/b.txt");
 });
 
@@ -67,7 +67,7 @@ itInSoak("is outdated by a range or a variable that the script reads", async () 
   const { acme, env, submit } = project("echo $RATE:$SLURM_ARRAY_TASK_ID/$SLURM_ARRAY_TASK_COUNT");
   env.RATE = "5";
   expect(await submit()).toBe("5:1/2,5:2/2");
-  expect(await submit("-a1")).toContain("are outdated");
+  expect(await submit("-a1")).toContain("are outdated: the range changed");
   expect(await submit("-a1", "--update")).toBe("5:1/1");
   env.RATE = "6";
   expect(await submit("-a1")).toContain("are outdated");
@@ -86,7 +86,7 @@ itInSoak(
     await vi.waitUntil(() => acme.lines("r1.res").length > 1, { timeout: 120_000 });
     write("a.dat", "");
     expect(await first).toBe("x,x");
-    expect(await submit()).toContain("are outdated: a.dat changed.");
+    expect(await submit()).toContain("are outdated: a.dat is new.");
     expect(await submit("--ignore", "a.dat")).toBe("");
   },
 );

@@ -149,6 +149,19 @@ describe.concurrent("the job of acme sbatch --parsable", () => {
     expect(await one.merged()).toEqual([`afterany: ${parts}`, `afterok: ${parts}`]);
   });
 
+  it("has nothing to repeat if the step before has filled its glob", async () => {
+    const one = await pipeline("acme sbatch");
+    await one.folder.run(`
+      mkdir raw; echo 'cp -n numbers raw/a.txt; cp -n numbers raw/b.txt' >> prepare.sh
+      echo 'all=(raw/*.txt); cat $all' >> array.sh`);
+    await one.submit();
+    expect(await one.merged()).toEqual(succeeded);
+    const { stderr } = await one.folder.attempt("acme sbatch array.sh");
+    expect(stderr).toContain("have succeeded before");
+    const inserted = await one.folder.attempt("touch raw/0.txt; acme sbatch array.sh");
+    expect(inserted.stderr).toContain("are outdated: raw/0.txt is new");
+  });
+
   it("is not submitted if the outputs are gone", async () => {
     const one = await pipeline("acme sbatch");
     await one.submit();

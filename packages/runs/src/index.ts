@@ -23,6 +23,7 @@ export {
   type FileGroup,
   folderListing,
   isFileDependency,
+  isListedAtStart,
   type RevisionRecord,
   type Today,
   type ValueDependency,
@@ -35,6 +36,7 @@ export {
   hasSameContent,
   hasSameSizeAndTime,
 } from "./core/file-versions.js";
+export { isGrownReason } from "./core/grown-lists.js";
 export {
   type CallList,
   type MatchedCalls,
@@ -47,6 +49,7 @@ export { type ObservedLine, type Output, wholeRun } from "./core/observed-lines.
 export { countsUnder, plan } from "./core/plan.js";
 export { countCalls, firstOf, numberedCalls, planText, reasonTexts } from "./core/plan-text.js";
 export type {
+  ArrayFacts,
   CallNamer,
   CallsByReason,
   DesiredState,

@@ -4,17 +4,6 @@ import { indicesName } from "@acme/runtime/text";
 import { sbatchLimits } from "../limits.js";
 import type { IndexState } from "./index-plan.js";
 
-/** Returns the lists that have gained lines, or none if anything else outdates these results too. */
-export function onlyGrownLists(
-  blockingChanges: UpdatePlan["outdated"],
-  grown: UpdatePlan["grown"],
-): readonly string[] {
-  const grownCallIds = new Set(grown?.calls);
-  return grown && blockingChanges.every(({ calls }) => calls.every((id) => grownCallIds.has(id)))
-    ? grown.lists
-    : [];
-}
-
 type IndexIds = readonly Pick<IndexState, "id" | "index">[];
 
 function indicesOf(changes: UpdatePlan["outdated"], states: IndexIds): string {
@@ -22,33 +11,25 @@ function indicesOf(changes: UpdatePlan["outdated"], states: IndexIds): string {
   return indicesName(states.flatMap(({ id, index }) => (ids.has(id) ? index : [])));
 }
 
-/** @param gaps - why some of the results were not fully observed */
 export function doubtText(
-  doubtful: UpdatePlan["doubtful"],
+  { doubtful, gaps = [], hasGrownList }: UpdatePlan,
   states: IndexIds,
-  gaps: readonly string[],
 ): string {
   const reasons = doubtful.slice(0, sbatchLimits.maxListedReasons).map(({ reason }) => reason);
+  const advice = hasGrownList
+    ? "If each of them still uses the same items, and not their number, add --accept-changes before the " +
+      "script's name to keep them. Otherwise add --redo doubtful."
+    : doubtAdvice({ options: { advice: "sbatch" } }, gaps);
   return (
     `nothing was submitted, because the results of ${indicesOf(doubtful, states)} may be outdated: ` +
-    `${reasons.join("; ")}. ${doubtAdvice({ options: { advice: "sbatch" } }, gaps)}`
+    `${reasons.join("; ")}. ${advice}`
   );
 }
 
 /** @param blockingChanges - the outdated results that the command does not ask to compute again */
-export function refusalText(
-  blockingChanges: UpdatePlan["outdated"],
-  states: IndexIds,
-  grownLists: readonly string[],
-): string {
+export function refusalText(blockingChanges: UpdatePlan["outdated"], states: IndexIds): string {
   const indices = indicesOf(blockingChanges, states);
   const prefix = "Before the script's name, add";
-  if (grownLists.length > 0) {
-    return (
-      `nothing was submitted, because ${grownLists.join(" and ")} ${grownLists.length > 1 ? "have" : "has"} ` +
-      `only grown. ${prefix} --accept-new-code to keep the results of ${indices}, or --update to compute them again`
-    );
-  }
   const reasons = blockingChanges.map(({ reason }) => reason);
   const head =
     `nothing was submitted, because the results of ${indices} are outdated: ` +

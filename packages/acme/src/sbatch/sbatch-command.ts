@@ -37,7 +37,7 @@ import {
   type SubmittedWork,
   submitOutcomeJob,
 } from "./outcome-job.js";
-import { deferredRefusalText, doubtText, onlyGrownLists, refusalText } from "./refusal-text.js";
+import { deferredRefusalText, doubtText, refusalText } from "./refusal-text.js";
 import { hasSeveralClusters, localOptions, slurmOptions } from "./resources.js";
 import { shortestName } from "./run-folders.js";
 import {
@@ -200,18 +200,14 @@ class SbatchCommand {
 
   /** Returns the error for outdated or doubtful results about which the user has not decided, if there are any. */
   #findRefusal(plan: UpdatePlan | undefined, states: readonly IndexState[]) {
-    const { blocking = [], doubtful = [], gaps = [], grown } = plan ?? {};
+    const { blocking = [], doubtful = [] } = plan ?? {};
     const reasons = [...blocking, ...doubtful].map(({ reason }) => reason);
-    if (reasons.length === 0) return undefined;
-    const lists = blocking.length === 0 ? [] : onlyGrownLists(blocking, grown);
-    const text =
-      blocking.length === 0
-        ? doubtText(doubtful, states, gaps)
-        : refusalText(blocking, states, lists);
+    if (plan === undefined || reasons.length === 0) return undefined;
+    const text = blocking.length === 0 ? doubtText(plan, states) : refusalText(blocking, states);
     return {
       error: new ScriptChangedError(this.#folder, reasons, text),
       reasons,
-      hasOnlyGrown: lists.length > 0,
+      hasOnlyGrown: blocking.length === 0 && plan.hasGrownList === true,
     };
   }
 

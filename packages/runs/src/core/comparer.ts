@@ -28,18 +28,11 @@ const none: readonly never[] = [];
 export class Comparer {
   readonly #surroundings: Surroundings;
   readonly #accepted: readonly Accepted[];
-  readonly #unchanged: ReadonlySet<string> | undefined;
   /** The differences of each shared list, by revision and by the acceptances that apply. */
   readonly #differences = new Map<object, Map<string, readonly Difference[]>>();
 
-  /** @param unchanged - paths to take for unchanged */
-  constructor(
-    surroundings: Surroundings,
-    acceptances: readonly Acceptance[],
-    unchanged: ReadonlySet<string> | undefined,
-  ) {
+  constructor(surroundings: Surroundings, acceptances: readonly Acceptance[]) {
     this.#surroundings = surroundings;
-    this.#unchanged = unchanged;
     this.#accepted = acceptances.map((one) => ({
       ...one,
       ids: one.calls && new Set(one.calls),
@@ -60,7 +53,7 @@ export class Comparer {
     const differences: Difference[] = [];
     for (const entry of entries) {
       const found = difference(entry, recorder, this.#surroundings);
-      if (found === undefined || this.#unchanged?.has(entry[1])) continue;
+      if (found === undefined) continue;
       const others = acceptedStates(entry, accepted).map((one) =>
         difference(one, recorder, this.#surroundings),
       );

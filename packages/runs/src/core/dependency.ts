@@ -110,6 +110,10 @@ export interface FileGroup {
   readonly listing?: string | undefined;
 }
 
+/** Whether a group is a glob or folder of all calls, which an earlier job may fill after a detached run's plan. */
+export const isListedAtStart = ({ isCommon, listing }: FileGroup): boolean =>
+  isCommon === true && listing !== undefined;
+
 /** The key of the listing of a folder that an argument names. */
 export const folderListing = (folder: string): string => `${folder}/*`;
 

@@ -7,7 +7,7 @@ import type {
   Today,
   ValueDependency,
 } from "./dependency.js";
-import type { FileTable } from "./file-versions.js";
+import type { FileStamp, FileTable } from "./file-versions.js";
 import type { CallList, MatchedCalls } from "./match-calls.js";
 import type { Observations } from "./observations.js";
 import type { ObservationGap, StaleOutput } from "./observed-lines.js";
@@ -22,6 +22,18 @@ export interface ResultInfo {
   readonly codeHash: string;
   /** When its call ended. */
   readonly endedMs: number;
+}
+
+/** What is known of an array and its script. */
+export interface ArrayFacts {
+  /** Whether some index has never had a result. */
+  readonly hasNewIndices: boolean;
+  /** The number of indices whose results are from this revision or an earlier one. */
+  indicesUntil(revision: number): number;
+  /** The number of lines of an earlier version of a file, if today's is that one followed by whole lines. */
+  linesBeforeGrowth(path: string, before: FileStamp): number | undefined;
+  /** Whether the script would list a name after another one. */
+  comesAfter(name: string, other: string): boolean;
 }
 
 /** What a run has recorded of its dependencies, and their state today. */
@@ -48,6 +60,8 @@ export interface Evidence {
   /** The files that a snapshot would have today. Undefined if there are too many. */
   listing(): Listing | undefined;
   readonly cwd: string;
+  /** Set for an array script. */
+  readonly array?: ArrayFacts | undefined;
   /** The files that the code's hash covers, and the other files that the code names. */
   readonly scripts: ReadonlySet<string>;
   readonly codeData: ReadonlySet<string>;
@@ -97,8 +111,6 @@ export interface DesiredState {
   readonly redoesDoubtful: boolean;
   /** True when checking calls that have already run. Changes are then only listed. */
   readonly isReview?: boolean;
-  /** Files to take for unchanged, to find out whether anything else has changed. */
-  readonly unchanged?: ReadonlySet<string>;
   /** The numbers of the calls that the user asked to recompute. */
   readonly redo: ReadonlySet<number>;
   /** Formats a path for messages. */

@@ -17,7 +17,7 @@
 // of call 1 is now invalid, but stays on disk until the new one replaces it.
 
 import { addTo, getOrInsert } from "@acme/runtime/values";
-import { type Acceptance, type FileGroup, keyOf } from "./dependency.js";
+import { type Acceptance, type FileGroup, isListedAtStart, keyOf } from "./dependency.js";
 import type { Difference } from "./difference.js";
 import { hasSameContent, isAbsent } from "./file-versions.js";
 import { taskIdAt } from "./match-calls.js";
@@ -96,7 +96,7 @@ class Planner {
   #changesResults = false;
 
   constructor(current: CurrentState, desired: DesiredState) {
-    const { count, calls, code, update, shown, groupsAt, unchanged } = desired;
+    const { count, calls, code, update, shown, groupsAt } = desired;
     const { results, evidence } = current;
     this.#current = current;
     this.#desired = desired;
@@ -113,7 +113,7 @@ class Planner {
     const missingOf = (id: number) => desired.missingProducts.get(this.#positions.get(id) ?? -1);
     const reason = code.change ?? "made by an earlier version of the code";
     this.#verdicts = new Verdicts(evidence, {
-      ...{ outputs: this.#outputs, updates: update, groupsOf, missingOf, shown, unchanged },
+      ...{ outputs: this.#outputs, updates: update, groupsOf, missingOf, shown },
       code: { ...code, reason },
     });
   }
@@ -145,7 +145,7 @@ class Planner {
     const hasOtherSettings =
       hasCalls &&
       (code.change !== undefined ||
-        this.#hasSnapshot() ||
+        this.#hasStartState() ||
         this.#verdicts.hasOtherSettings(revision));
     return {
       ...this.#reasons,
@@ -170,9 +170,10 @@ class Planner {
     };
   }
 
-  /** A revision has one snapshot, which further calls of the same revision would replace. */
-  #hasSnapshot(): boolean {
+  /** A revision has one snapshot and one state of its globs, which further calls would replace when they start. */
+  #hasStartState(): boolean {
     const { evidence, revision } = this.#current;
+    if ([...this.#groups.keys()].some(isListedAtStart)) return true;
     return (this.#desired.gap ?? evidence.revisions.get(revision)?.snapshot) !== undefined;
   }
 

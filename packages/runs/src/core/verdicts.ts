@@ -19,6 +19,7 @@ import {
 import { type Difference, difference, isSameFile } from "./difference.js";
 import { folderOf } from "./file-names.js";
 import { absentFile, type FileStamp, isAbsent, unknownFile } from "./file-versions.js";
+import { GrownLists } from "./grown-lists.js";
 import type { Attempt } from "./observations.js";
 import type { ObservationGap } from "./observed-lines.js";
 import type { Evidence } from "./plan-types.js";
@@ -42,7 +43,6 @@ export interface Subject extends Holder {
 interface MapFacts {
   readonly outputs: RunOutputs;
   readonly updates: boolean;
-  readonly unchanged: ReadonlySet<string> | undefined;
   /** The files that a call names, by its number. */
   groupsOf(id: number): readonly FileGroup[];
   /** A path or pattern of a call's `makes` that nothing matches today. */
@@ -71,6 +71,7 @@ export class Verdicts {
   readonly #surroundings;
   readonly #run;
   readonly #comparer: Comparer;
+  readonly #grownLists: GrownLists | undefined;
   readonly #lists = new Map<string, readonly Dependency[]>();
   readonly #outputsRead = new Map<readonly Dependency[], readonly Dependency[]>();
 
@@ -85,7 +86,8 @@ export class Verdicts {
     const shadowed = shadowFinder(evidence);
     this.#run = { outputs, opened: observations.opened, shown, shadowed };
     const accepted = acceptances.filter(({ untilUpdate }) => !(untilUpdate && updates));
-    this.#comparer = new Comparer(this.#surroundings, accepted, map.unchanged);
+    this.#comparer = new Comparer(this.#surroundings, accepted);
+    this.#grownLists = evidence.array && new GrownLists(evidence.array, observations, this.#run);
   }
 
   /** Returns the changes that concern a result: for each list of its dependencies, the first of each verdict. */
@@ -403,16 +405,19 @@ export class Verdicts {
 
   #add(
     differences: readonly Difference[],
-    { findings }: Inquiry,
+    inquiry: Inquiry,
     rule: (difference: Difference) => Change | undefined,
   ): void {
     if (differences.length === 0) return;
+    const { findings, recorder } = inquiry;
     const byOrigin = new Map<Finding["of"], Difference[]>();
     for (const one of differences) addTo(byOrigin, this.#originOf(one.before), one);
     for (const [of, all] of byOrigin) {
       const seen = new Set<string>();
       for (const one of all) {
-        const change = rule(one);
+        const usual = rule(one);
+        const change =
+          usual && (this.#grownLists?.doubtFor(one, inquiry, recorder.revision) ?? usual);
         const kind = `${change?.verdict} ${change?.isLoss === true}`;
         if (change && !seen.has(kind)) findings.push({ ...change, of, differences: all });
         if (seen.add(kind).has("outdated false")) break;

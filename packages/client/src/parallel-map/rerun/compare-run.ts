@@ -63,8 +63,6 @@ export interface Comparison {
   readonly changedTables: readonly string[];
   /** The error to throw if the plan must not be carried out. */
   readonly refusal: Error | undefined;
-  /** Returns the plan as it would be if these files of the code had not changed. */
-  planWithout(lists: readonly string[]): Plan;
   /** Recomputes the plan after the stored results have been verified. */
   planFor(calls: readonly CallState[]): Promise<Plan>;
 }
@@ -138,7 +136,6 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
     ...{ plan: planned, calls, code, record, files, lookedMs, results, changedTables, refusal },
     codeFiles: foundCodeFiles,
     versions: distinctVersions([results.values(), ...state.replaced.byCall.values()]),
-    planWithout: (lists) => planWith({ unchanged: new Set(lists) }),
     planFor: (verified) =>
       planVerified(() => plan({ ...stored, results: newestResults(verified) }, desired), state),
   };

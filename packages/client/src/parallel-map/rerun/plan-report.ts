@@ -2,10 +2,10 @@
 // changes.
 import {
   type CallsByReason,
-  computedUnder,
   countCalls,
   type FileGroup,
   firstOf,
+  isGrownReason,
   planText,
   type RunFile,
   taskIdAt,
@@ -16,7 +16,6 @@ import type { MapInFolder } from "../options/compute-options.js";
 import { batchIdiomWarnings } from "./batch-habits.js";
 import { displayPath } from "./call-files.js";
 import type { Comparison } from "./compare-run.js";
-import { grownLists } from "./grown-lists.js";
 import { expectedGap } from "./observation.js";
 
 /** Calls that a change concerns. */
@@ -53,10 +52,8 @@ export interface UpdatePlan {
   readonly gaps?: readonly string[];
   /** @internal For a batch script, the state of each call, by position. */
   readonly scriptCalls?: readonly { readonly id: number; readonly isKept: boolean }[];
-  /** @internal For a batch script, the lists that have gained lines, and the calls that nothing else outdates. */
-  readonly grown?:
-    | { readonly lists: readonly string[]; readonly calls: readonly number[] }
-    | undefined;
+  /** @internal Whether a list or glob of an array script that has only gained items is among the doubts. */
+  readonly hasGrownList?: boolean;
 }
 
 export interface PlanReport {
@@ -98,7 +95,7 @@ export function planReport(map: MapInFolder, comparison: Comparison, run: RunFil
         blocking: blockingOf(plan),
         gaps: [...plan.gaps],
         scriptCalls: scriptCallStates(comparison),
-        grown: findGrownLists(map, comparison),
+        hasGrownList: [...doubtful.keys()].some(isGrownReason),
       }),
     },
     lines: [counts, ...details],
@@ -109,29 +106,10 @@ export function planReport(map: MapInFolder, comparison: Comparison, run: RunFil
 const blockingOf = ({ blocking, blockingCode }: Comparison["plan"]): ChangedCalls[] =>
   [blockingCode, blocking].flatMap(toList);
 
-const blockedIn = (plan: Comparison["plan"]): Set<number> =>
-  new Set(blockingOf(plan).flatMap(({ calls }) => calls));
-
-function findGrownLists({ cwd }: MapInFolder, comparison: Comparison): UpdatePlan["grown"] {
-  const blocked = [...blockedIn(comparison.plan)];
-  const revisions = new Set(
-    blocked.flatMap((id) => comparison.results.get(id) ?? []).map(computedUnder),
-  );
-  const grown = grownLists(comparison.codeFiles.data, comparison.files.evidence, revisions);
-  if (grown.length === 0) return undefined;
-  const blockedWithout = (lists: string[]) => blockedIn(comparison.planWithout(lists));
-  const stillBlocked = blockedWithout(grown);
-  // A file to which the calls append has grown too, but it outdates nothing.
-  const isReason = (path: string) =>
-    blockedWithout(grown.filter((one) => one !== path)).size > stillBlocked.size;
-  const lists = grown.filter(isReason).map((path) => displayPath(path, cwd));
-  return { lists, calls: blocked.filter((id) => !stillBlocked.has(id)) };
-}
-
 function scriptCallStates({ plan, calls }: Comparison): NonNullable<UpdatePlan["scriptCalls"]> {
   const notCurrent = new Set([
     ...plan.pending,
-    ...blockedIn(plan),
+    ...blockingOf(plan).flatMap((one) => one.calls),
     ...[...plan.doubtful.values()].flat(),
   ]);
   return Array.from({ length: plan.kept + plan.pending.length }, (_, at) => {

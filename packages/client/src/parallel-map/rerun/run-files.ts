@@ -25,6 +25,7 @@ import {
 } from "@acme/runs";
 import picomatch from "picomatch";
 import type { MapInFolder } from "../options/compute-options.js";
+import { arrayFacts } from "./array-facts.js";
 import { displayPath, type NeededFiles } from "./call-files.js";
 import { type CodeFiles, hashedFiles } from "./code-files.js";
 import { adoptEarlierResults } from "./earlier-results.js";
@@ -150,6 +151,7 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
     wasObserved: ({ revision, endedMs }) =>
       !earlierGaps.has(revision) && endedMs >= observedSinceMs,
     today,
+    array: arrayFacts(request, today),
     areEditsHarmless: new ModuleEdits({ map, paths, record, code, observations, today })
       .areHarmless,
     isProgramAsPlanned: (name, revision) =>

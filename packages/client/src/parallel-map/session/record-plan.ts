@@ -1,8 +1,9 @@
 // Brings the record of a run's dependencies up to date with a plan, and drops what no result needs any more.
 
-import { hasSameContent } from "@acme/runs";
+import { type FileRecord, hasSameContent, isListedAtStart } from "@acme/runs";
 import type { Comparison } from "../rerun/compare-run.js";
 import { gapOfAllCalls } from "../rerun/observation.js";
+import type { RunFiles } from "../rerun/run-files.js";
 import type { MapOnDisk } from "./plan-run.js";
 
 /** Records the versions, settings and acceptances of a plan. */
@@ -49,6 +50,18 @@ export function recordPlan(map: MapOnDisk, compared: Comparison, revision: numbe
         searchPath === undefined ? undefined : { path: searchPath, atMs: compared.lookedMs },
       gap: gapOfAllCalls(map),
     });
+}
+
+/** Records globs and folders again when the calls start: an earlier job may have filled them since the plan. */
+export function recordListings(record: FileRecord, files: RunFiles, revision: number): void {
+  const { today, observations } = files.evidence;
+  for (const group of [...files.named.groups].filter(isListedAtStart)) {
+    for (const path of [...group.files, group.listing as string]) {
+      const [latest, now] = [record.table.latest(path), today.file(path)];
+      if (observations.outputs.has(path) || (latest && hasSameContent(latest, now))) continue;
+      record.table.accept(path, now, revision);
+    }
+  }
 }
 
 /** The versions of the code that a later plan may compare with its own: of results, outputs and acceptances. */

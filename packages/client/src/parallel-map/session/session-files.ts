@@ -37,7 +37,7 @@ import { spellChoices } from "../rerun/refusal.js";
 import { ignoreMatcher, inspectFiles, type RunFiles } from "../rerun/run-files.js";
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
-import { recordPlan, textsToKeep } from "./record-plan.js";
+import { recordListings, recordPlan, textsToKeep } from "./record-plan.js";
 
 /** Hashes files one at a time in this process. */
 export const hashLocally: HashFiles = async (paths) => {
@@ -189,12 +189,20 @@ export class SessionFiles {
    * Call this just before sending calls.
    */
   async begin(client: Client | undefined): Promise<void> {
-    this.#beginSnapshot();
+    const { planned, kept } = this.#run;
+    const { expectsGaps, startedMs } = this.record.watched ?? {};
+    // A coordinator that takes over goes on with what its predecessor has recorded.
+    const isFirstStart = expectsGaps !== undefined && startedMs === undefined;
+    let files = planned?.compared.files;
+    if (isFirstStart && files === undefined && commandSpec(this.#map.fn)?.script) {
+      files = await this.#inspect(kept, false);
+      recordListings(this.record, files, this.#run.storedRun.run.revision ?? 0);
+    }
+    if (isFirstStart) this.#beginSnapshot(expectsGaps);
     await this.save();
     const hash = client === undefined ? hashLocally : hashOnWorkers(client);
     this.#largeFileHashing = (async () => {
-      const { survey } =
-        this.#run.planned?.compared.files ?? (await this.#inspect(this.#run.kept, false));
+      const { survey } = files ?? (await this.#inspect(kept, false));
       const largePaths = await survey.hashRest(
         (path) => this.record.table.latest(path) !== undefined,
       );
@@ -209,19 +217,12 @@ export class SessionFiles {
    * Takes the snapshot for calls that may not be fully observed. That is left until now, because an earlier job
    * of a pipeline may have written their inputs since the plan.
    */
-  #beginSnapshot(): void {
+  #beginSnapshot(expectsGaps: boolean): void {
     const { record } = this;
     const { run, paths } = this.#run.storedRun;
     const { fn, cwd } = this.#map;
     const current = record.revisions.get(run.revision ?? 0);
-    // A coordinator that takes over goes on with its predecessor's.
-    if (
-      record.watched?.expectsGaps === undefined ||
-      record.watched.startedMs !== undefined ||
-      !current
-    )
-      return;
-    const { expectsGaps } = record.watched;
+    if (record.watched === undefined || !current) return;
     record.watched = { ...record.watched, startedMs: Date.now() };
     if (!expectsGaps && commandSpec(fn) === undefined) return;
     const timeLimitMs = expectsGaps ? undefined : rerunLimits.spareSnapshotMs;

@@ -1,0 +1,89 @@
+// Gathers what a plan needs to tell whether the lists and globs of an array script have only grown.
+import { hash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import {
+  type ArrayFacts,
+  type CallList,
+  computedUnder,
+  type FileStamp,
+  type ResultInfo,
+  rerunLimits,
+  type Today,
+  taskIdAt,
+} from "@acme/runs";
+import { getOrInsert, orElse } from "@acme/runtime/values";
+import { commandSpec } from "../../command/command.js";
+import type { MapDefinition } from "../options/compute-options.js";
+import { withoutComments } from "./script-languages.js";
+
+const newline = 0x0a;
+
+/**
+ * Returns the number of lines of an earlier version, if `content` is that one followed by whole lines. A longer
+ * last line would be another item.
+ */
+export function linesOfPrefix(
+  content: Uint8Array,
+  { bytes, sha256 }: FileStamp,
+): number | undefined {
+  if (bytes <= 0 || bytes >= content.length) return undefined;
+  const earlier = content.subarray(0, bytes);
+  const isAtLineEnd = content[bytes - 1] === newline || content[bytes] === newline;
+  if (!isAtLineEnd || hash("sha256", earlier) !== sha256) return undefined;
+  return earlier.subarray(0, -1).reduce((count, byte) => count + Number(byte === newline), 1);
+}
+
+const sortsByNumber = /\bls(?:\s+-\w+)*\s+-\w*v|(?:\||\()\s*sort(?:\s+-\S+)*\s+-\w*[Vn]/;
+const sortsOtherwise =
+  /\bls(?:\s+-\w+)*\s+-\w*[rStU]|\|\s*(?:tac\b|shuf\b|sort(?:\s+-\S+)*\s+-\w*[rR])/;
+
+/** A shell sorts names by the locale, and most other programs by their bytes. A new name must be last for both. */
+export function nameOrder(script: string, env = process.env): ArrayFacts["comesAfter"] {
+  if (sortsOtherwise.test(script)) return () => false;
+  const numeric = sortsByNumber.test(script);
+  const isPlain = /^(?:C|POSIX)\b/.test(env.LC_ALL || env.LC_COLLATE || env.LANG || "C");
+  let collator: Intl.Collator | undefined;
+  return (name, other) => {
+    if (isPlain && !numeric) return name > other;
+    collator ??= new Intl.Collator("en", { numeric });
+    return collator.compare(name, other) > 0 && (numeric || name > other);
+  };
+}
+
+interface ArrayRun {
+  readonly map: Pick<MapDefinition, "fn" | "inputs">;
+  readonly calls: CallList;
+  readonly results: ReadonlyMap<number, ResultInfo>;
+}
+
+/** Undefined for any other map. */
+export function arrayFacts(
+  { map, calls, results }: ArrayRun,
+  today: Today,
+): ArrayFacts | undefined {
+  const script = commandSpec(map.fn)?.script;
+  if (script?.variables.always.SLURM_ARRAY_JOB_ID === undefined) return undefined;
+  const all = Array.from({ length: map.inputs.count }, (_, at) => results.get(taskIdAt(calls, at)));
+  const counts = new Map<number, number>();
+  const lines = new Map<string, { readonly count: number | undefined }>();
+  const countLines = (path: string, before: FileStamp) => {
+    const { bytes } = today.file(path);
+    if (bytes <= before.bytes || bytes > rerunLimits.hashedFileBytes) return undefined;
+    return orElse(() => linesOfPrefix(readFileSync(path), before), undefined);
+  };
+  return {
+    hasNewIndices: all.includes(undefined),
+    indicesUntil: (revision) =>
+      getOrInsert(
+        counts,
+        revision,
+        () => all.filter((one) => one && computedUnder(one) <= revision).length,
+      ),
+    linesBeforeGrowth(path, stamp) {
+      const before = today.withHash(path, stamp);
+      const find = () => ({ count: countLines(path, before) });
+      return getOrInsert(lines, `${before.sha256} ${path}`, find).count;
+    },
+    comesAfter: nameOrder(withoutComments(script.bytes, "shell")),
+  };
+}
