@@ -31,7 +31,10 @@ function unpacked() {
 }
 
 it("keeps the results, and from then on notices a variable that the release missed", async () => {
-  const { submit } = unpacked();
+  const { project, submit } = unpacked();
+  expect(await submit({})).toContain("indices 1-2 of job.sh have succeeded before");
+  const script = readFileSync(project.path("job.sh"), "utf8");
+  project.write({ "job.sh": script.replace("\n", "\n#SBATCH --time=9\n") });
   expect(await submit({})).toContain("indices 1-2 of job.sh have succeeded before");
   expect(await submit({ OFFSET: "20" })).toContain("are outdated: the variable OFFSET changed");
 });

@@ -187,6 +187,7 @@ export function describeScript(submission: Submission, settings: ScriptSettings)
   return {
     ...described,
     ...identifyScript(described, settings.earlier),
+    path: resolve(submission.path),
     arrayId,
     cpusPerNode,
     hasMemoryPerCpu,

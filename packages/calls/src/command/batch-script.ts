@@ -49,6 +49,8 @@ export interface BatchScript extends ScriptJobShape {
   readonly identity: string;
   /** The script's bytes as Latin-1, which preserves any encoding. */
   readonly bytes: string;
+  /** The file that they were read from. Undefined in runs of earlier releases. */
+  readonly path?: string;
   readonly files: ScriptFiles;
   /** Stands for SLURM's array job id. It is the same in all sessions of the run. */
   readonly arrayId: number;

@@ -60,6 +60,8 @@ export interface Evidence {
   /** The files that a snapshot would have today. Undefined if there are too many. */
   listing(): Listing | undefined;
   readonly cwd: string;
+  /** The file of a batch script. Calls run a copy, which counts as code without its directives. */
+  readonly batchScript?: string | undefined;
   /** Set for an array script. */
   readonly array?: ArrayFacts | undefined;
   /** The files that the code's hash covers, and the other files that the code names. */

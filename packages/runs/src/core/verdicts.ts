@@ -332,7 +332,7 @@ export class Verdicts {
         const modules = new Map(observations.modulesOf(inquiry.recorder.revision));
         return nearbyEntries(snapshot, listing(), { outputs, cwd }).filter(([, path, stamp]) => {
           if ([scripts, modules, codeData].some((code) => code.has(path))) return false;
-          if (isIgnored(path)) return false;
+          if (isIgnored(path) || path === this.#evidence.batchScript) return false;
           return !isEarlier || (!isKnownInput(path) && (hasGaps || isAbsent(stamp)));
         });
       };

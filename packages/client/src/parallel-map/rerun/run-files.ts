@@ -24,6 +24,7 @@ import {
   taskIdAt,
 } from "@acme/runs";
 import picomatch from "picomatch";
+import { commandSpec } from "../../command/command.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { arrayFacts } from "./array-facts.js";
 import { displayPath, type NeededFiles } from "./call-files.js";
@@ -151,6 +152,7 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
     wasObserved: ({ revision, endedMs }) =>
       !earlierGaps.has(revision) && endedMs >= observedSinceMs,
     today,
+    batchScript: commandSpec(map.fn)?.script?.path,
     array: arrayFacts(request, today),
     areEditsHarmless: new ModuleEdits({ map, paths, record, code, observations, today })
       .areHarmless,
