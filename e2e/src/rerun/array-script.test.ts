@@ -39,6 +39,17 @@ it("adds indices, and refuses a repeat after its list has changed", async () => 
   );
 });
 
+it("drops an index when the script's own range is shortened, until it is extended again", async () => {
+  const { acme, script, submit } = project("echo $SLURM_ARRAY_TASK_ID");
+  expect(await submit()).toBe("1,2");
+  script("--array=1%4");
+  const { stderr } = await acme.run("sbatch", "--local", "--wait", "job.sh");
+  expect(stderr).toContain("index 2 is removed from the run");
+  expect(await acme.describe(".acme-sbatch/job.sh")).toMatchObject({ calls: 1, done: 1 });
+  script("--array=1-3");
+  expect(await submit()).toBe("3");
+});
+
 itInSoak("watches a glob, except for the files that the run writes", async () => {
   const body = `all=(- data/*.txt); f=\${all[$SLURM_ARRAY_TASK_ID]}; cp $f data/z$SLURM_ARRAY_TASK_ID.txt; echo $f`;
   const { acme, write, submit } = project(body);
@@ -48,7 +59,7 @@ itInSoak("watches a glob, except for the files that the run writes", async () =>
   write("data/notes.md", "");
   expect(await submit()).toBe("");
   write("data/a.txt", "a");
-  expect(await submit()).toContain("data/a.txt changed");
+  expect(await submit()).toContain("data/a.txt is new");
   expect(await submit("--update")).toBe("data/a.txt,data/b.txt");
 });
 
@@ -56,7 +67,7 @@ itInSoak("is outdated by a range or a variable that the script reads", async () 
   const { acme, env, submit } = project("echo $RATE:$SLURM_ARRAY_TASK_ID/$SLURM_ARRAY_TASK_COUNT");
   env.RATE = "5";
   expect(await submit()).toBe("5:1/2,5:2/2");
-  expect(await submit("-a1")).toContain("are outdated");
+  expect(await submit("-a1")).toContain("are outdated: the range changed");
   expect(await submit("-a1", "--update")).toBe("5:1/1");
   env.RATE = "6";
   expect(await submit("-a1")).toContain("are outdated");
@@ -75,7 +86,7 @@ itInSoak(
     await vi.waitUntil(() => acme.lines("r1.res").length > 1, { timeout: 120_000 });
     write("a.dat", "");
     expect(await first).toBe("x,x");
-    expect(await submit()).toContain("are outdated: a.dat changed.");
+    expect(await submit()).toContain("are outdated: a.dat is new.");
     expect(await submit("--ignore", "a.dat")).toBe("");
   },
 );

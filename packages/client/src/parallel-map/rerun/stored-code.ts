@@ -34,6 +34,7 @@ import { getPythonInfo, python, pythonFromText } from "../../python/python-funct
 import { namedArgumentsMarker } from "../../python/shell-inputs.js";
 import { changedParts, partialCompareWarning } from "./pickled-changes.js";
 import { getLegacyMap } from "./pickled-map.js";
+import { scriptChanges } from "./script-identity.js";
 
 type Frames = readonly Uint8Array[];
 
@@ -116,12 +117,13 @@ async function commandCode(command: CommandSpec): Promise<Code> {
   return { hash: createHash("sha256").update(JSON.stringify(hashedSpec)).digest("hex"), frames };
 }
 
-/** Reads the latest version of a run's function. `command` is set if it is a command. */
+/** Reads a version of a run's function, by default the latest. `command` is set if it is a command. */
 async function readCode(
   { run, paths }: Pick<StoredRun, "run" | "paths">,
   move: Move | undefined,
+  version = run.code.at(-1),
 ): Promise<Code & { readonly command?: CommandSpec }> {
-  const { sha256 = "", stored = sha256 } = run.code.at(-1) ?? {};
+  const { sha256 = "", stored = sha256 } = version ?? {};
   const rawFrames = readFrames(codePath(paths, stored));
   const frames = relocate(rawFrames, import.meta.url, move);
   const legacyFrames = olderCommandFrames(frames);
@@ -163,6 +165,15 @@ export async function readPickledFunction(
 export const storedCommand = async (storedRun: StoredRun): Promise<CommandSpec | undefined> =>
   (await readCode(storedRun, undefined)).command;
 
+/** Returns every command that a run has had. An entry is undefined for a function, or if it cannot be read. */
+export async function storedCommands(storedRun: StoredRun): Promise<(CommandSpec | undefined)[]> {
+  const byFile = new Map(storedRun.run.code.map((one) => [one.stored ?? one.sha256, one]));
+  const reads = [...byFile.values()].map((one) =>
+    readCode(storedRun, undefined, one).catch(() => undefined),
+  );
+  return (await Promise.all(reads)).map((code) => code?.command);
+}
+
 type StoredData = Partial<PythonFunctionInfo> & { readonly command?: CommandSpec };
 
 async function decodeData(frames: Frames): Promise<StoredData | undefined> {
@@ -192,8 +203,8 @@ export async function codeDifferences(
     if ((await readCode(storedRun, undefined)).hash === code.hash) return [];
     const storedCode = await readCode(storedRun, move);
     if (storedCode.hash === code.hash) return [];
-    if (storedCode.command?.script)
-      return ["the script, or an argument or range that it uses, changed"];
+    const command = storedCode.command?.script && (await decodeData(code.frames))?.command;
+    if (storedCode.command && command) return scriptChanges(storedCode.command, command);
     if (storedCode.command !== undefined)
       return ["the command, its options or its directory changed"];
     const changes =
