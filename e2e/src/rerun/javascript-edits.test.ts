@@ -80,6 +80,45 @@ const cases: CodeCase[] = [
     ],
   },
   {
+    name: "default exports behind an index, and variables with their names",
+    files: {
+      "study.mjs": study(
+        'import { total } from "./index.mjs"; import half from "./half.mjs";',
+        "half(total(4))",
+      ),
+      "index.mjs": ["sum", "total"]
+        .map((name) => `export { default as ${name} } from "./${name}s.mjs";`)
+        .join(""),
+      "sums.mjs": "function sum(a, b) { return a + b; }\nexport default sum;",
+      "totals.mjs": "export default function total(x) { const half = x; return half + 2; }",
+      "half.mjs": "export default (x) => x / 2;",
+    },
+    harmless: [
+      ["sums.mjs", "a + b", "b + a"],
+      ["totals.mjs", "", "// A note."],
+    ],
+    harmful: [
+      ["totals.mjs", "+ 2", "+ 4"],
+      ["half.mjs", "/ 2", "/ 4"],
+    ],
+  },
+  {
+    name: "a default export that a namespace or a folder's name gives",
+    files: {
+      "study.mjs": study(
+        'import * as one from "./one.mjs"; import two from "./lib/index.mjs";',
+        "[one.default(), two()]",
+      ),
+      "one.mjs": "export default function first() { return 1; }",
+      "lib/index.mjs": 'export { default } from "./two.mjs";',
+      "lib/two.mjs": "const second = () => 2;\nexport default second;",
+    },
+    harmful: [
+      ["one.mjs", "return 1", "return 3"],
+      ["lib/two.mjs", "=> 2", "=> 4"],
+    ],
+  },
+  {
     name: "source that the code reads",
     files: { "study.mjs": study("function helper() { /* one */ }", "helper.toString()") },
     harmful: [["study.mjs", "one", "two"]],
@@ -102,7 +141,7 @@ const cases: CodeCase[] = [
         'import { run } from "tool";',
         'await run(process.cwd() + "/plug" + "in.mjs")',
       ),
-      "node_modules/tool/package.json": '{ "name": "tool", "version": "1.0.0", "type": "module" }',
+      "node_modules/tool/package.json": '{ "main": "index.js", "name": "tool", "version": "1.0.0", "type": "module" }',
       "node_modules/tool/index.js":
         "export const run = async (path) => (await import(path)).fit_a();",
       "plugin.mjs": models,

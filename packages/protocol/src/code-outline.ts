@@ -11,7 +11,7 @@ export interface CodePart {
   /** Hashes of its type hints and of its docstrings, which count only where they are read. */
   readonly types?: string;
   readonly docs?: string;
-  /** The name that it defines. */
+  /** The name that it defines. A default export is called `default MODULE`, and `default` names all of them. */
   readonly name?: string;
   /** Whether defining that name is its only effect, as for a function without decorators. */
   readonly isPlain?: boolean;

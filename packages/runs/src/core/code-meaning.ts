@@ -91,12 +91,21 @@ class Reach {
   }
 
   #counts(module: ModuleOutline, { isPlain, name = "", imports }: CodePart): boolean {
-    if (!isPlain || this.#names.has(name)) return true;
+    const [unqualified = ""] = name.split(" ");
+    if (!isPlain || this.#names.has(name) || this.#names.has(unqualified)) return true;
     if (imports === undefined)
       return (["ran", "types", "docs"] as const).some((use) => this.#wasUsed(module, use, name));
     // Importing anything but a function of the user's may fail, or load a module.
-    const isFunction = ([, part]: Placed) => part.isPlain && part.imports === undefined;
-    return !this.#definitions.get(imports)?.some(isFunction) || this.#isModule(imports);
+    return !this.#isFunction(imports) || this.#isModule(imports);
+  }
+
+  /** Whether a name leads to a plain function of the user's, through any imports. */
+  #isFunction(name: string, seen = new Set<string>()): boolean {
+    if (seen.has(name)) return false;
+    seen.add(name);
+    return (this.#definitions.get(name) ?? []).some(([, { isPlain, imports }]) =>
+      imports === undefined ? isPlain : this.#isFunction(imports, seen),
+    );
   }
 
   #follow(module: ModuleOutline | undefined, part: CodePart): void {
@@ -107,9 +116,12 @@ class Reach {
     for (const target of part.listed ?? []) this.#list(module, target);
     if (module && this.#isRead(module, part, "types"))
       for (const one of part.typeNames ?? []) this.#names.add(one);
+    // A link or a `package.json` may lead to a file of another name.
+    const [, exporter] = imports?.split("default ") ?? [];
+    if (exporter !== undefined && !this.#isModule(exporter)) this.#names.add("default");
     const isHandedOn = this.#passed.has(name) || (module && this.#listed.has(module));
     if (imports !== undefined && isHandedOn) this.#passed.add(imports);
-    if (part.printed?.some((one) => this.#definitions.has(one))) this.#reads.add("text");
+    if (part.printed?.some((one) => this.#isFunction(one))) this.#reads.add("text");
     this.#loadsModules ||= part.loadsModules === true;
     for (const [target, pattern] of part.lookups ?? []) {
       if (this.#targets(module, target).length === 0) continue;

@@ -6,7 +6,7 @@
 import { hash } from "node:crypto";
 import { isBuiltin } from "node:module";
 import type { CodePart, ModuleName } from "@acme/protocol";
-import { type AnyNode, childrenOf, isFunction } from "./syntax.js";
+import { type AnyNode, childrenOf, findBinding, isFunction } from "./syntax.js";
 import { parseWithoutTypes, syntaxText } from "./untyped-syntax.js";
 
 /**
@@ -23,7 +23,9 @@ export function outlineModule(path: string, text: string): CodePart[] | undefine
   if (program === undefined) return undefined;
   const namespaces = new Map<string, ModuleName>();
   findNamespaces(program, namespaces);
-  return program.body.flatMap((statement) => partsOf(statement, namespaces));
+  return program.body
+    .flatMap((statement) => partsOf(statement, namespaces))
+    .map((part) => (part.name === "default" ? { ...part, name: defaultOf(path) } : part));
 }
 
 /** The name by which parts refer to the module that a specifier or path stands for. */
@@ -38,6 +40,12 @@ export function moduleNameOf(specifier: string): ModuleName {
 /** An alias or a workspace package may be any of the user's modules. */
 const namespaceOf = (specifier: string): ModuleName =>
   /^(?:\.|\/|file:)/.test(specifier) || isBuiltin(specifier) ? moduleNameOf(specifier) : "*";
+
+/** Each module's default export has a name of its own. A plain `default` stands for all of them. */
+function defaultOf(specifier: string): string {
+  const module = moduleNameOf(specifier);
+  return module === "*" ? "default" : `default ${module}`;
+}
 
 const digest = (text: string): string => hash("sha256", text).slice(0, 32);
 
@@ -54,8 +62,10 @@ function partsOf(statement: AnyNode, namespaces: Namespaces): CodePart[] {
   const isExport = statement.type === "ExportNamedDeclaration";
   if (statement.type === "ImportDeclaration" || (isExport && !statement.declaration))
     return bindingParts(statement, namespaces);
-  const declaration = (isExport && statement.declaration) || statement;
   const part = partOf(statement, namespaces);
+  if (statement.type === "ExportDefaultDeclaration")
+    return defaultParts(statement.declaration as AnyNode, part);
+  const declaration = (isExport && statement.declaration) || statement;
   const [only, another] =
     declaration.type === "VariableDeclaration" && declaration.kind === "const"
       ? declaration.declarations
@@ -67,6 +77,18 @@ function partsOf(statement: AnyNode, namespaces: Namespaces): CodePart[] {
   return [part];
 }
 
+function defaultParts(value: AnyNode, part: CodePart): CodePart[] {
+  const exported = { name: "default", isPlain: true };
+  if (value.type === "Identifier") return [{ ...part, ...exported, imports: value.name }];
+  if (!isFunction(value)) return [part];
+  if (value.type !== "FunctionDeclaration" || !value.id) return [{ ...part, ...exported }];
+  const { name } = value.id;
+  return [
+    { ...part, name, isPlain: true },
+    { code: digest(name), ...exported, imports: name, names: [name] },
+  ];
+}
+
 /** Loading a module is one part, and each name that comes from it or is exported is another. */
 function bindingParts(
   statement: Extract<AnyNode, { type: "ImportDeclaration" | "ExportNamedDeclaration" }>,
@@ -76,13 +98,16 @@ function bindingParts(
   const load = source === "" ? [] : [partOf({ ...statement, specifiers: [] }, namespaces)];
   const bindings = statement.specifiers.map((one): CodePart => {
     const code = digest(`${source} ${syntaxText(one)}`);
-    if (one.type !== "ImportSpecifier" && one.type !== "ExportSpecifier") return { code };
-    const [name = "", imports = ""] = (
-      one.type === "ImportSpecifier" ? [one.local, one.imported] : [one.exported, one.local]
-    ).map(nameOf);
+    if (one.type === "ImportNamespaceSpecifier") return { code };
+    const [name, given] =
+      one.type === "ExportSpecifier"
+        ? [nameOf(one.exported), nameOf(one.local)]
+        : [one.local.name, one.type === "ImportSpecifier" ? nameOf(one.imported) : "default"];
+    if (given === "default" && isBuiltin(source)) return { code };
+    const imports = given === "default" && namespaceOf(source) !== "*" ? defaultOf(source) : given;
     const namespace = source === "" ? namespaces.get(imports) : undefined;
     const listed = namespace === undefined ? [] : [namespace];
-    return { code, name, imports, names: [imports], listed, isPlain: name !== "default" };
+    return { code, name, imports, names: [imports], listed, isPlain: true };
   });
   return [...load, ...bindings];
 }
@@ -113,18 +138,22 @@ function moduleLoadedBy(node: AnyNode): ModuleName | undefined {
 
 function partOf(statement: AnyNode, namespaces: Namespaces): CodePart {
   const [names, listed, printed] = [new Set<string>(), new Set<ModuleName>(), new Set<string>()];
+  const ancestors: AnyNode[] = [];
   const visit = (node: AnyNode, parent: AnyNode, isExported: boolean) => {
     const name = nameOf(node);
     if (name !== "") names.add(node.type === "Literal" ? moduleNameOf(name) : name);
     if (name === "eval") listed.add("*");
-    if (node.type === "Identifier" && isPrinted(node, parent)) printed.add(name);
+    if (node.type === "Identifier" && isPrinted(node, parent) && !findBinding(ancestors, name))
+      printed.add(name);
     const module = node.type === "Identifier" ? namespaces.get(name) : moduleLoadedBy(node);
     if (module !== undefined && !takesNamesOnly(node, parent, isExported)) listed.add(module);
     // Under another name, the calls of `require` cannot be told from others.
     const makesRequire = node.type === "CallExpression" && nameOf(node.callee) === "createRequire";
     if (makesRequire && !(parent.type === "VariableDeclarator" && nameOf(parent.id) === "require"))
       listed.add("*");
+    ancestors.push(node);
     for (const child of childrenOf(node)) visit(child, node, isExported && !isFunction(node));
+    ancestors.pop();
   };
   visit(statement, statement, statement.type.startsWith("Export"));
   const code = digest(syntaxText(statement));
