@@ -63,6 +63,8 @@ it("deletes the files of runs only after a check of ownership", () => {
     "records/run-owner.ts": "implements the check",
     "files/result-files.ts": "a worker removes an unusable file under the name of its own result",
     "packs/pack-writer.ts": "a writer removes its own empty pack",
+    "state/replaced-results.ts": "a cache, which is verified before it is used",
+    "upkeep/make-room.ts": "that cache, when there is no room for an owner's token",
     "control/cleanup.ts": "deletes a folder that it has renamed as its owner",
     "control/end-run.ts": "private files, and the report that it has just written",
     "status/records.ts": "the reserved space, which holds no data",

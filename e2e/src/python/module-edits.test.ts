@@ -49,7 +49,8 @@ const cases: CodeCase[] = [
     name: "hints that a dataclass and a library read",
     files: {
       "study.py": study(
-        `import dataclasses, tool\n@dataclasses.dataclass\nclass Rate:\n    x: int\nclass Model:\n    def __init__(self, k: int): pass`,
+        "import dataclasses, tool\n@dataclasses.dataclass\nclass Rate:\n    x: int\n" +
+          "class Model:\n    def __init__(self, k: int): pass",
         "[dataclasses.fields(Rate)[0].type, tool.hints(Model)]",
       ),
       ...library("def hints(kind): return str(inspect.signature(kind))"),

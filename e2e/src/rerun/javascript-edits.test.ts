@@ -141,7 +141,8 @@ const cases: CodeCase[] = [
         'import { run } from "tool";',
         'await run(process.cwd() + "/plug" + "in.mjs")',
       ),
-      "node_modules/tool/package.json": '{ "main": "index.js", "name": "tool", "version": "1.0.0", "type": "module" }',
+      "node_modules/tool/package.json":
+        '{ "main": "index.js", "name": "tool", "version": "1.0.0", "type": "module" }',
       "node_modules/tool/index.js":
         "export const run = async (path) => (await import(path)).fit_a();",
       "plugin.mjs": models,

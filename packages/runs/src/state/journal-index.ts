@@ -87,7 +87,7 @@ export class JournalIndex {
   readonly kills = new CallKills();
   readonly #path: string;
   readonly #idLimit: number;
-  readonly #keepsEntries: boolean;
+  readonly keepsEntries: boolean;
   readonly #done: LatestEntries<DoneEntry>;
   readonly #failed: LatestEntries<FailedEntry>;
   readonly #outdatedIds = new Set<number>();
@@ -95,7 +95,7 @@ export class JournalIndex {
   private constructor(path: string, idLimit: number, keepsEntries: boolean) {
     this.#path = path;
     this.#idLimit = idLimit;
-    this.#keepsEntries = keepsEntries;
+    this.keepsEntries = keepsEntries;
     this.#done = new LatestEntries(keepsEntries ? undefined : idLimit);
     this.#failed = new LatestEntries(keepsEntries ? undefined : idLimit);
   }
@@ -145,7 +145,7 @@ export class JournalIndex {
     }
     this.lastCallMs = Math.max(this.lastCallMs, entry.t);
     if (entry.state === "done") {
-      if (this.#keepsEntries) this.#noteReplaced(entry);
+      if (this.keepsEntries) this.#noteReplaced(entry);
       this.#done.set(i, entry, start);
       this.#failed.delete(i);
       this.#outdatedIds.delete(i);
@@ -156,7 +156,7 @@ export class JournalIndex {
     if (entry.state === "failed") this.#failed.set(i, entry, start);
     if (entry.state === "failed") this.kills.failed(i, entry.error);
     else this.kills.grown(i, entry.size);
-    if (this.#keepsEntries) this.setbacks.set(i, { ...entry, session: this.sessions });
+    if (this.keepsEntries) this.setbacks.set(i, { ...entry, session: this.sessions });
   }
 
   #noteReplaced(newer: DoneEntry): void {

@@ -5,7 +5,14 @@
 
 import { renameSync, statfsSync } from "node:fs";
 import { join } from "node:path";
-import { cleanUpSync, ignoreIfGone, makeSubfolder, namesIn, statNow } from "@acme/runtime/files";
+import {
+  cleanUpSync,
+  ignoreIfGone,
+  makeSubfolder,
+  namesIn,
+  namesInSync,
+  statNow,
+} from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import type { ResultInfo } from "../core/plan-types.js";
 import { checksum } from "../files/result-files.js";
@@ -14,7 +21,7 @@ import { isIntact } from "../packs/pack-reader.js";
 import type { DoneEntry } from "../records/journal.js";
 import { revisionOfOlderLines } from "../records/migration.js";
 import type { StoredRun } from "../records/run-file.js";
-import { forEachFile } from "../records/run-paths.js";
+import { forEachFile, type RunPaths } from "../records/run-paths.js";
 import { isNonNegativeInteger } from "../records/run-trust.js";
 import type { JournalIndex } from "./journal-index.js";
 import type { PackListing } from "./pack-listing.js";
@@ -27,6 +34,13 @@ interface ReplacedResult extends ResultInfo {
 
 export const isReplaced = (result: ResultInfo): result is ReplacedResult =>
   result.revision === Number.POSITIVE_INFINITY;
+
+/** Deletes the files of all replaced results. Returns whether there were any. */
+export function deleteReplacedFiles({ replaced }: RunPaths): boolean {
+  const folders = namesInSync(replaced).map((revision) => join(replaced, revision));
+  const paths = folders.flatMap((folder) => namesInSync(folder).map((file) => join(folder, file)));
+  return paths.filter(cleanUpSync).length > 0;
+}
 
 export class ReplacedResults {
   readonly #run: StoredRun;
@@ -53,16 +67,21 @@ export class ReplacedResults {
   ): Promise<ReplacedResults> {
     const results = new ReplacedResults(storedRun, packs);
     const { replaced } = storedRun.paths;
-    if (journal.replaced.size === 0) return results;
+    const { revision: latest = 0 } = storedRun.run;
+    if (latest === 0 || !journal.keepsEntries) return results;
     for (const revision of await namesIn(replaced)) {
       const folder = join(replaced, revision);
       for (const file of await namesIn(folder)) results.#strays.add(join(folder, file));
     }
-    for (const [id, versions] of journal.replaced) {
-      const [restored] = journal.entriesOf([id])[0]?.done?.origin ?? [];
-      const present = versions
+    // After a crash, a call's last result may have been moved here before anything took its place.
+    const pending = results.#strays.size > 0 ? (storedRun.calls.pending ?? []) : [];
+    for (const id of new Set([...journal.replaced.keys(), ...pending])) {
+      const last = journal.entriesOf([id])[0]?.done;
+      const moved = last && !results.#isPacked ? [{ entry: last, replacedAt: latest }] : [];
+      const present = [...moved, ...(journal.replaced.get(id) ?? [])]
         .map(({ entry, replacedAt }) => results.#describe(entry, replacedAt))
-        .filter((one) => results.#isPresent(one, restored))
+        .filter((one, at, all) => at === all.findIndex(({ origin }) => origin[0] === one.origin[0]))
+        .filter((one) => results.#isPresent(one, last?.origin?.[0]))
         .slice(0, replacedLimits.versions);
       for (const path of present.flatMap((one) => results.pathsOf(one)))
         results.#strays.delete(path);

@@ -1,7 +1,7 @@
 // Deletes the results that updates have replaced, so that they are never the reason why a run lacks space.
 
 import { randomBytes, randomUUID } from "node:crypto";
-import { rm, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { cleanUp, existsNow, isOutOfSpace, systemErrorCode } from "@acme/runtime/files";
 import { replacedLimits } from "../limits.js";
@@ -10,6 +10,7 @@ import { readRunFile } from "../records/run-description.js";
 import type { StoredRun } from "../records/run-file.js";
 import type { Ownership } from "../records/run-owner.js";
 import type { RunPaths } from "../records/run-paths.js";
+import { deleteReplacedFiles } from "../state/replaced-results.js";
 import { RunState } from "../state/run-state.js";
 
 export const lacksRoom = (error: unknown): boolean =>
@@ -49,8 +50,7 @@ export async function ensureRoomForRecords(runPaths: RunPaths): Promise<void> {
   const writes = await Promise.allSettled(paths.map((path) => writeFile(path, bytes)));
   await Promise.all(paths.map((path) => cleanUp(path)));
   if (!writes.some((one) => one.status === "rejected" && lacksRoom(one.reason))) return;
-  const anyone = {
-    delete: (path: string) => rm(path, { recursive: true, force: true }).then(() => true),
-  };
+  if (run?.output !== "packed") return void deleteReplacedFiles(runPaths);
+  const anyone = { delete: cleanUp };
   await deleteReplaced(anyone, await reopenRun({ paths: runPaths }));
 }

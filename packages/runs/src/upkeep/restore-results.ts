@@ -51,9 +51,8 @@ export async function restoreResults(
     const result = restoredResult(version, newest, state, next);
     const entry = { ...(result.entry as DoneEntry), adopted: true as const };
     if (isReplaced(version)) {
-      journal.refuseUnlessHeld();
       state.replaced.withdraw(version);
-      clearPlace(paths, state.replaced, { entry, older: newest?.entry });
+      clearPlace(state, journal, { entry, older: newest?.entry });
       moves.push(...state.replaced.pathsOf(version));
     }
     entries.push(entry);

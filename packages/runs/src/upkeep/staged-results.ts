@@ -2,13 +2,12 @@
 // into a hidden staging folder for that revision. An outdated result thus stays until its replacement
 // exists, and after a crash a file's location shows its revision.
 
-import { renameSync, rmSync } from "node:fs";
+import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { existsNow, isOutOfSpace, removeFileSync } from "@acme/runtime/files";
 import { payloadFile } from "../files/result-names.js";
 import type { DoneEntry, Journal } from "../records/journal.js";
-import type { RunPaths } from "../records/run-paths.js";
-import type { ReplacedResults } from "../state/replaced-results.js";
+import { deleteReplacedFiles } from "../state/replaced-results.js";
 import { resultFormats } from "../state/result-listing.js";
 import type { RunState } from "../state/run-state.js";
 
@@ -20,14 +19,16 @@ interface Replacement {
 
 /** Takes a call's files out of the payload folder, and keeps the older result's if there is room. */
 export function clearPlace(
-  { payload, name }: RunPaths,
-  replaced: ReplacedResults,
+  { storedRun, replaced }: Pick<RunState, "storedRun" | "replaced">,
+  journal: Journal,
   { entry: { i, revision = 0, apart = [] }, older }: Replacement,
 ): void {
-  // After a crash, the journal may already describe the new result, some of whose files have been moved.
-  if (older !== undefined && older.revision !== revision) replaced.keep(older, revision);
+  const { payload, name } = storedRun.paths;
   const mainFiles = resultFormats.map((form) => payloadFile(name, i, form));
   const olderParts = older?.apart?.filter((part) => !apart.includes(part)) ?? [];
+  journal.refuseUnlessHeld();
+  // After a crash, the journal may already describe the new result, some of whose files have been moved.
+  if (older !== undefined && older.revision !== revision) replaced.keep(older, revision);
   for (const oldFile of [...mainFiles, ...olderParts]) removeFileSync(join(payload, oldFile));
 }
 
@@ -36,21 +37,20 @@ export function clearPlace(
  * describes the old file, and the new file is either still staged or has its entry.
  */
 export function promote(
-  { storedRun: { paths }, replaced }: Pick<RunState, "storedRun" | "replaced">,
+  state: Pick<RunState, "storedRun" | "replaced">,
   journal: Journal,
   promotion: Replacement & { readonly folder: string },
 ): void {
+  const { paths } = state.storedRun;
   const { payload } = paths;
   const { folder, entry } = promotion;
   const { file, apart = [] } = entry;
-  journal.refuseUnlessHeld();
-  clearPlace(paths, replaced, promotion);
+  clearPlace(state, journal, promotion);
   try {
     journal.addNow(entry);
   } catch (error) {
-    if (!isOutOfSpace(error) || !existsNow(paths.replaced)) throw error;
-    replaced.stopKeeping();
-    rmSync(paths.replaced, { recursive: true, force: true });
+    if (!isOutOfSpace(error) || !deleteReplacedFiles(paths)) throw error;
+    state.replaced.stopKeeping();
     journal.flush();
   }
   // Move the main file last, since it refers to the others. They may already have been moved before a

@@ -3,7 +3,6 @@
 // derived from those outcomes. The plan says which results to keep and which calls to run.
 
 import { existsSync } from "node:fs";
-import { join } from "node:path";
 import type { CallJob } from "@acme/calls";
 import {
   argumentColumns,
@@ -15,11 +14,9 @@ import {
   ensureRoomForRecords,
   FolderWatch,
   gitAttributes,
-  givenFolder,
   type HashFiles,
   holdsSeveral,
   type Journal,
-  makeRunFolder,
   ownAttributes,
   promote,
   type ResultOrigin,
@@ -41,7 +38,6 @@ import {
 import { cleanUpIfEmpty } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
-import { removeOldRunFolders } from "../control/cleanup.js";
 import type { JobSize } from "../core/state.js";
 import { InputsChangedError, type MapFailure } from "../errors/map-errors.js";
 import type { MapDefinition } from "../options/compute-options.js";
@@ -55,13 +51,12 @@ import { checkFolderAccess } from "./folder-views.js";
 import { collectLateResults } from "./late-results.js";
 import { settledCalls, skippedCalls } from "./left-out-calls.js";
 import { discardRun, type OwnedRun, openRun } from "./open-run.js";
-import { toMapOnDisk } from "./plan-run.js";
 import { damageWarnings, fileCountWarnings, RunFileWriter } from "./run-warnings.js";
 import { SessionContainer } from "./session-container.js";
 import { hashLocally, type SessionFiles } from "./session-files.js";
 import { doneEntry, failedEntry, ProvenanceWriter } from "./session-records.js";
 import { SessionRoom } from "./session-room.js";
-import { readSessionSetup, type SessionSetup } from "./session-setup.js";
+import { findMapFolder, readSessionSetup, type SessionSetup } from "./session-setup.js";
 
 /** How a session ended. With `done` and `recordFailure`, every call has finished. */
 export type SessionOutcome = "done" | "failed" | "cancelled";
@@ -153,31 +148,24 @@ export class RunSession {
     definition: MapDefinition,
     hashOnWorkers: HashFiles = hashLocally,
   ): Promise<RunSession> {
-    const { outputDir, cleanupThresholdDays, advice } = definition.options;
-    const partialMap = await toMapOnDisk(definition, hashOnWorkers);
     const own = ownAttributes(definition.fn, definition.inputs, definition.options);
-    const notes =
-      outputDir === undefined ? await removeOldRunFolders(cleanupThresholdDays, advice) : [];
-    // A coordinator's folder exists, unless the user has just moved or deleted it.
-    const isExisting = definition.coordinator !== undefined && outputDir !== undefined;
-    const location = isExisting ? givenFolder(outputDir) : await makeRunFolder(outputDir);
-    const map = { ...partialMap, folder: location };
+    const { map, notes } = await findMapFolder(definition, hashOnWorkers);
     const start = sessionStart(definition.coordinator?.command);
     const git = readGitState(start.folder);
     let run: OwnedRun | undefined;
     let session: RunSession | undefined;
     try {
       run = await openRun(map);
-      session = new RunSession(await readSessionSetup(map, run, { start, git, own: own }));
+      session = new RunSession(await readSessionSetup(map, run, { start, git, own }));
       session.notes = notes;
       // Store a new run at once: it has no results to lose, and can then be inspected while it waits for a
       // cluster.
       if (run.isNew) await session.accept();
-      if (holdsSeveral(location)) session.nameInFolder = session.paths.name;
+      if (holdsSeveral(map.folder)) session.nameInFolder = session.paths.name;
       return session;
     } catch (error) {
       // If the run could not be opened, leave its files alone, since another process may own them.
-      if (run === undefined) await removeIfEmpty(location);
+      if (run === undefined) await removeIfEmpty(map.folder);
       else await (session?.discard() ?? discardRun(run, { withContainer: false }));
       throw error;
     }
@@ -381,10 +369,8 @@ export class RunSession {
   }
 
   /** Path of one result. */
-  path({ file, shapes }: WrittenResult): string {
-    if (this.#run.storedRun.rules.kind === "packed") return this.paths.container;
-    const isCopied = this.container.replacesFiles || this.isContainerComplete;
-    return isCopied && shapes !== undefined ? this.paths.container : join(this.paths.payload, file);
+  path(result: WrittenResult): string {
+    return this.container.pathOf(result);
   }
 
   /**

@@ -1,6 +1,7 @@
 // Manages the container (the HDF5 file with all results of a run) while a map runs. It is created at the
 // start, so that results can be read early, and finished with the results that exist at the end.
 
+import { join } from "node:path";
 import { type Attributes, inspectFile, syncFolder } from "@acme/hdf5";
 import {
   beginContainer,
@@ -94,6 +95,13 @@ export class SessionContainer {
 
   get isPacked(): boolean {
     return this.#content.kind === "packed";
+  }
+
+  /** The file in which users find a result. */
+  pathOf({ file, shapes }: WrittenResult): string {
+    const { container, payload } = this.#content.paths;
+    const isCopied = this.replacesFiles || this.#run.isContainerComplete;
+    return this.isPacked || (isCopied && shapes !== undefined) ? container : join(payload, file);
   }
 
   /** The result of each call, by position. */

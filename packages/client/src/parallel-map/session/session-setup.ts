@@ -1,9 +1,12 @@
-// Reads what a session (one start or resume) needs once its run is open: attributes, warnings, the files to
-// watch, and records of earlier sessions.
+// Gathers what a session (one start or resume) needs: its folder and, once its run is open, attributes, warnings,
+// the files to watch, and records of earlier sessions.
 import { type Attributes, encodeFile, file } from "@acme/hdf5";
 import {
   earlierAttributes,
   type GitState,
+  givenFolder,
+  type HashFiles,
+  makeRunFolder,
   provenanceAttributes,
   type RunWarning,
   readTaken,
@@ -11,9 +14,11 @@ import {
   type TakenEntries,
 } from "@acme/runs";
 import { namesIn } from "@acme/runtime/files";
+import { removeOldRunFolders } from "../control/cleanup.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import { batchIdiomWarnings } from "../rerun/batch-habits.js";
 import type { OwnedRun } from "./open-run.js";
-import type { MapOnDisk } from "./plan-run.js";
+import { type MapOnDisk, toMapOnDisk } from "./plan-run.js";
 import { warningsOfPlan } from "./run-warnings.js";
 import { SessionFiles } from "./session-files.js";
 
@@ -60,4 +65,19 @@ export async function readSessionSetup(
   const idiomWarnings =
     codeFiles && run.kept.size < map.inputs.count ? batchIdiomWarnings(map, codeFiles) : [];
   return { map, run, files, warnings, idiomWarnings, start, git, attributes, errorFiles, taken };
+}
+
+/** Finds or makes a map's folder. `notes` has the messages of the cleanup of old run folders. */
+export async function findMapFolder(
+  definition: MapDefinition,
+  hashOnWorkers: HashFiles,
+): Promise<{ readonly map: MapOnDisk; readonly notes: readonly string[] }> {
+  const { outputDir, cleanupThresholdDays, advice } = definition.options;
+  const partialMap = await toMapOnDisk(definition, hashOnWorkers);
+  const notes =
+    outputDir === undefined ? await removeOldRunFolders(cleanupThresholdDays, advice) : [];
+  // A coordinator's folder exists, unless the user has just moved or deleted it.
+  const isExisting = definition.coordinator !== undefined && outputDir !== undefined;
+  const folder = isExisting ? givenFolder(outputDir) : await makeRunFolder(outputDir);
+  return { map: { ...partialMap, folder }, notes };
 }
