@@ -87,18 +87,18 @@ const cases: CodeCase[] = [
         "half(total(4))",
       ),
       "index.mjs": ["sum", "total"]
-        .map((name) => `export { default as ${name} } from "./${name}s.mjs";`)
+        .map((name) => `export { default as ${name} } from "./${name}.mjs";`)
         .join(""),
-      "sums.mjs": "function sum(a, b) { return a + b; }\nexport default sum;",
-      "totals.mjs": "export default function total(x) { const half = x; return half + 2; }",
+      "sum.mjs": "function sum(a, b) { return a + b; }\nexport default sum;",
+      "total.mjs": "export default function total(x) { const half = x; return half + 2; }",
       "half.mjs": "export default (x) => x / 2;",
     },
     harmless: [
-      ["sums.mjs", "a + b", "b + a"],
-      ["totals.mjs", "", "// A note."],
+      ["sum.mjs", "a + b", "b + a"],
+      ["total.mjs", "", "// A note."],
     ],
     harmful: [
-      ["totals.mjs", "+ 2", "+ 4"],
+      ["total.mjs", "+ 2", "+ 4"],
       ["half.mjs", "/ 2", "/ 4"],
     ],
   },

@@ -75,7 +75,7 @@ const outlineSource = ({ before, text, after }: SourceRecord) =>
  * @throws FunctionShipError with code BAD_DOCUMENT
  * @example
  * ```ts
- * entryParts(frames); // [{ code: "", names: ["model", "fit"], listed: [] }]
+ * entryParts(frames); // [{ code: "", names: ["model/", "fit"], listed: [] }]
  * ```
  */
 export function entryParts(frames: Frames): CodePart[] {

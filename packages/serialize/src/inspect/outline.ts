@@ -5,6 +5,7 @@
 // keeps it from optimizing the functions.
 import { hash } from "node:crypto";
 import { isBuiltin } from "node:module";
+import { dirname, join } from "node:path";
 import type { CodePart, ModuleName } from "@acme/protocol";
 import { type AnyNode, childrenOf, findBinding, isFunction } from "./syntax.js";
 import { parseWithoutTypes, syntaxText } from "./untyped-syntax.js";
@@ -21,6 +22,12 @@ export function outlineModule(path: string, text: string): CodePart[] | undefine
   if (path.endsWith(".json")) return [{ code: digest(text) }];
   const program = parseWithoutTypes(text, { isTypeScript: /\.[cm]?ts$/.test(path) });
   if (program === undefined) return undefined;
+  for (const statement of program.body) {
+    // Only the importer's path tells which module `./index.js` is.
+    const source = "source" in statement ? statement.source : undefined;
+    if (source && moduleNameOf(nameOf(source)) === "*")
+      source.value = join(dirname(path), nameOf(source));
+  }
   const namespaces = new Map<string, ModuleName>();
   findNamespaces(program, namespaces);
   return program.body
@@ -28,13 +35,13 @@ export function outlineModule(path: string, text: string): CodePart[] | undefine
     .map((part) => (part.name === "default" ? { ...part, name: defaultOf(path) } : part));
 }
 
-/** The name by which parts refer to the module that a specifier or path stands for. */
+/** The name by which parts refer to a module. Its slash sets it apart from a function named like its file. */
 export function moduleNameOf(specifier: string): ModuleName {
   const [last = "", folder = ""] = specifier.split("/").reverse();
   // A specifier may lack the extension, so `model.v2` must match `model.v2.ts`.
   const stem = last.replace(/\..*/, "");
-  const name = stem === "index" || stem === "__init__" || last === "" ? folder : stem;
-  return name.replace(/\..*/, "") || "*";
+  const name = (stem === "index" || last === "" ? folder : stem).replace(/\..*/, "");
+  return name === "" ? "*" : `${name}/`;
 }
 
 /** An alias or a workspace package may be any of the user's modules. */

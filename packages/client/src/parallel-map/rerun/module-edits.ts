@@ -2,7 +2,7 @@
 // their texts, has them outlined, and leaves the decision to `hasSameMeaning`.
 import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { pythonProcessLimits } from "@acme/calls";
 import type { CodePart, CodeUse } from "@acme/protocol";
 import { pythonArguments } from "@acme/python";
@@ -99,7 +99,7 @@ export class ModuleEdits {
     const [old = [], current = []] = [before, now].map((modules) =>
       modules.map(([path, sha256]): ModuleOutline => {
         const parts = partsByVersion.get(`${path},${sha256}`);
-        return { path, sha256, name: moduleNameOf(path), parts };
+        return { path, sha256, name: (isPython ? pythonNameOf : moduleNameOf)(path), parts };
       }),
     );
     const facts = { entries: outlines.entries, uses };
@@ -142,6 +142,11 @@ export class ModuleEdits {
       return { entries: [answer.root], parts };
     }, undefined);
   }
+}
+
+function pythonNameOf(path: string): string {
+  const stem = basename(path).replace(/\..*/, "");
+  return stem === "__init__" ? basename(dirname(path)) : stem;
 }
 
 /** A library that loads a JavaScript module by itself, as a plugin, may call any of its exports. */
