@@ -32,8 +32,10 @@ export {
   absentFile,
   type FileStamp,
   type FileVersion,
+  hasHash,
   hasSameContent,
   hasSameSizeAndTime,
+  isAbsent,
 } from "./core/file-versions.js";
 export {
   type CallList,

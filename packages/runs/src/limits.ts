@@ -133,8 +133,13 @@ export const rerunLimits = Object.freeze({
   filesPerTurn: 100,
   /** Observation lines that are read in one turn of the event loop. */
   linesPerTurn: 5_000,
-  /** An opened file, or a file in a watched folder, is hashed up to this size. Larger ones are compared by stamp. */
+  /** An opened file, or a file in a watched folder, is hashed up to this size. Larger ones are sampled. */
   hashedObservedBytes: 16 * MiB,
+  /** The blocks of a file's samples. Other values would make the samples of stored runs differ. */
+  sampleCount: 17,
+  sampleBytes: 16_384,
+  /** The files of which a session takes first samples, since each costs `sampleCount` seeks. */
+  sampledFiles: 20_000,
   /** Maximum entries in one watched folder, and files in all of them. Folders beyond these limits are not watched. */
   folderEntries: 10_000,
   folderFiles: 500_000,

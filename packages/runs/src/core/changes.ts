@@ -45,7 +45,7 @@ export function observedChange(
   if (kind === "glob") return namesChange("outdated", unseenNames(difference, call), run);
   const path = run.shown(name);
   const isLoss = isAbsent(now[2] as FileStamp);
-  if (kind === "output" || kind === "declared") {
+  if ((kind === "output" || kind === "declared") && !difference.isUnsure) {
     const verdict = kind === "output" ? "doubtful" : "outdated";
     return { verdict, reason: `${path} ${isLoss ? "is missing" : "was overwritten"}` };
   }
@@ -56,9 +56,11 @@ export function observedChange(
 
 export function fileChange(
   verdict: Change["verdict"],
-  { before, now }: Difference,
+  { before, now, isUnsure }: Difference,
   { shown }: RunFacts,
 ): Change {
+  if (isUnsure)
+    return { verdict: "doubtful", reason: `${shown(before[1])} was touched, and may have changed` };
   const [wasAbsent, isLoss] = [before, now].map((one) => isFileDependency(one) && isAbsent(one[2]));
   const event = isLoss ? "was deleted" : wasAbsent ? "is new" : "changed";
   return { verdict, reason: `${shown(before[1])} ${event}`, isLoss: isLoss === true };

@@ -10,12 +10,13 @@ import {
   type ValueDependency,
 } from "./dependency.js";
 import {
+  compareVersions,
   type FileStamp,
   type FileVersion,
   hasSameContent,
   hasSameSizeAndTime,
   isAbsent,
-  isUntouched,
+  isSameButForCtime,
 } from "./file-versions.js";
 import { expandGlob } from "./globs.js";
 import { wholeRun } from "./observed-lines.js";
@@ -36,6 +37,8 @@ export interface Difference {
   /** For a list of names, the paths that it has gained and lost. */
   readonly added: readonly string[];
   readonly removed: readonly string[];
+  /** Set for a file whose metadata has changed, and whose content may be the same. */
+  readonly isUnsure?: boolean;
 }
 
 /** The attempt that recorded an entry. `id` is undefined for entries that calls share. */
@@ -54,10 +57,22 @@ export function difference(
 ): Difference | undefined {
   if (isNamesDependency(entry)) return namesDifference(entry, surroundings);
   if (entry[0] === "contents") return contentsDifference(entry, surroundings);
-  const now = isValueDependency(entry)
-    ? changedValue(entry, recorder, surroundings)
-    : changedFile(entry, recorder, surroundings);
-  return now && { before: entry, now, added: [], removed: [] };
+  if (isValueDependency(entry)) {
+    const now = changedValue(entry, recorder, surroundings);
+    return now && { before: entry, now, added: [], removed: [] };
+  }
+  const now = changedFile(entry, recorder, surroundings);
+  return (
+    now && { before: entry, now, added: [], removed: [], isUnsure: isUnsure(entry, surroundings) }
+  );
+}
+
+/** A file that the run itself has written anew counts as changed, even if its samples are the same. */
+function isUnsure([, path, before]: FileDependency, surroundings: Surroundings): boolean {
+  const { today, outputs } = surroundings;
+  if (compareVersions(today.withHash(path, before), today.file(path)) !== "unsure") return false;
+  const left = outputs.get(path)?.stamp;
+  return left === undefined || !isSameFile(path, left, surroundings);
 }
 
 function changedValue(
@@ -86,7 +101,7 @@ function changedFile(
   const { today, outputs, activeUntilMs } = surroundings;
   const now = today.file(path);
   if (isSameFile(path, before, surroundings)) return undefined;
-  if (kind === "nearby" && hasSameSizeAndTime(before, now)) return undefined;
+  if (kind === "nearby" && isAsInSnapshot(today.withHash(path, before), now)) return undefined;
   const left = outputs.get(path);
   if (left === undefined || (kind === "declared" && isAbsent(now))) return [kind, path, now];
   const isShared = outputs.isShared(path);
@@ -104,6 +119,11 @@ function changedFile(
   return isReplaced && !isShared ? [kind, path, now] : undefined;
 }
 
+/** A snapshot reads no files, so it goes by size and time, unless hashes are known for another reason. */
+const isAsInSnapshot = (before: FileStamp, now: FileStamp): boolean =>
+  hasSameSizeAndTime(before, now) &&
+  compareVersions({ ...before, ino: undefined }, now) !== "other";
+
 export function isSameFile(
   path: string,
   before: FileStamp,
@@ -112,11 +132,10 @@ export function isSameFile(
   const now = today.file(path);
   if (before === now) return true;
   if (isAbsent(before) || isAbsent(now)) return isAbsent(before) === isAbsent(now);
-  if (hasSameContent(today.withHash(path, before), now)) return true;
+  const likeness = compareVersions(today.withHash(path, before), now);
+  if (likeness !== "unsure") return likeness === "same";
   // A call's `chmod +x` or `ln` renews only the ctime, and leaves a version that was never hashed.
-  const isDuringRun = (now.ctimeMs ?? 0) <= activeUntilMs;
-  const isHashed = before.sha256 !== undefined && now.sha256 !== undefined;
-  return isDuringRun && !isHashed && isUntouched({ ...before, ctimeMs: undefined }, now);
+  return (now.ctimeMs ?? 0) <= activeUntilMs && isSameButForCtime(before, now);
 }
 
 function namesDifference(entry: NamesDependency, surroundings: Surroundings) {

@@ -13,6 +13,8 @@ export interface FileStamp {
   readonly ctimeMs?: number | undefined;
   /** The hash of the content. Undefined until the file has been hashed. */
   readonly sha256?: string | undefined;
+  /** The hash of a few blocks, which stands in where a file is too large to hash. Small files have none. */
+  readonly samples?: string | undefined;
 }
 
 export interface FileVersion extends FileStamp {
@@ -39,13 +41,45 @@ export const isUntouched = (before: FileStamp, current: FileStamp | undefined): 
   (before.ctimeMs === undefined || before.ctimeMs === current?.ctimeMs) &&
   (before.ino === undefined || current?.ino === undefined || before.ino === current.ino);
 
-/** Compares hashes if both are known. Without them, a file that was only touched counts as changed. */
-export function hasSameContent(before: FileVersion, current: FileVersion): boolean {
-  if (before.names && current.names) return before.names.join("\0") === current.names.join("\0");
-  return before.sha256 && current.sha256
-    ? before.sha256 === current.sha256
-    : isUntouched(before, current);
+/** Whether at most the ctime differs, as after `chmod`, `chown` or `ln`, but also after `cp -p` onto the file. */
+export const isSameButForCtime = (before: FileStamp, current: FileStamp): boolean =>
+  isUntouched({ ...before, ctimeMs: undefined }, current);
+
+export const hasHash = ({ sha256, samples }: FileStamp): boolean =>
+  (sha256 ?? samples) !== undefined;
+
+export const withHashesOf = ({ sha256, samples }: FileStamp, stamp: FileStamp): FileStamp => ({
+  ...stamp,
+  ...(sha256 && { sha256 }),
+  ...(samples && { samples }),
+});
+
+/**
+ * Compares two versions by the best evidence that both have:
+ *
+ * | They have      | Other ctime | Other mtime or inode |
+ * | -------------- | ----------- | -------------------- |
+ * | equal hashes   | same        | same                 |
+ * | equal samples  | same        | unsure               |
+ * | neither        | unsure      | other                |
+ */
+export function compareVersions(
+  before: FileVersion,
+  current: FileVersion,
+): "same" | "unsure" | "other" {
+  if (before.names && current.names)
+    return before.names.join("\0") === current.names.join("\0") ? "same" : "other";
+  if (before.sha256 && current.sha256) return before.sha256 === current.sha256 ? "same" : "other";
+  if (before.samples && current.samples) {
+    if (before.bytes !== current.bytes || before.samples !== current.samples) return "other";
+    return isSameButForCtime(before, current) ? "same" : "unsure";
+  }
+  if (isUntouched(before, current)) return "same";
+  return isSameButForCtime(before, current) ? "unsure" : "other";
 }
+
+export const hasSameContent = (before: FileVersion, current: FileVersion): boolean =>
+  compareVersions(before, current) === "same";
 
 export type FileEntries = readonly (readonly [path: string, versions: readonly FileVersion[]])[];
 
@@ -86,23 +120,23 @@ export class FileTable {
     this.isChanged = true;
   }
 
-  /** Adds the hash to a stamp, if a known version has the same stamp. */
+  /** Adds the hashes to a stamp, if a known version has the same stamp. */
   withHash(path: string, stamp: FileStamp): FileStamp {
     if (stamp.sha256 !== undefined) return stamp;
     const hashedVersion = this.#versions
       .get(path)
-      ?.find((one) => one.sha256 && isUntouched(one, stamp));
+      ?.find((one) => hasHash(one) && isUntouched(one, stamp));
     if (hashedVersion === undefined) return stamp;
     this.#inUse.add(hashedVersion);
     if (hashedVersion.ctimeMs !== undefined) return hashedVersion;
-    const hashed = { ...stamp, sha256: hashedVersion.sha256 };
+    const hashed = withHashesOf(hashedVersion, stamp);
     this.learn(path, hashed);
     return hashed;
   }
 
   /** Whether a hashed version has the same size, so that only hashing can show whether the file has changed. */
   mayHaveContentOf(path: string, { bytes }: FileStamp): boolean {
-    return this.#versions.get(path)?.some((one) => one.sha256 && one.bytes === bytes) === true;
+    return this.#versions.get(path)?.some((one) => hasHash(one) && one.bytes === bytes) === true;
   }
 
   /** Records the hash of a version. */

@@ -1,5 +1,5 @@
 // Determines the current versions of the files that a run depends on. A file with an unchanged stamp is
-// unchanged. Otherwise its hash decides, which is computed only when needed.
+// unchanged. Otherwise its hash decides, or that of samples if it is large. Both are computed only when needed.
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -7,8 +7,12 @@ import {
   type FileStamp,
   type FileTable,
   type FileVersion,
+  hasHash,
+  isSameButForCtime,
   isUntouched,
+  withHashesOf,
 } from "../core/file-versions.js";
+import { hashSamples, sampledBytes } from "../files/file-samples.js";
 import { stampOf } from "../files/file-stamp.js";
 import { rerunLimits } from "../limits.js";
 
@@ -19,9 +23,10 @@ export class FileSurvey {
   /** The current version of each file. Undefined for a deleted file. */
   readonly present = new Map<string, FileVersion | undefined>();
   readonly #table: FileTable;
-  /** Files that the user has named or declared. Other files are not hashed if they are large. */
+  /** Files that the user has named or declared. Other files are only sampled if they are large. */
   readonly #namedPaths = new Set<string>();
   #hashBytesLeft: number = rerunLimits.hashedHereBytes;
+  #sampledFilesLeft: number = rerunLimits.sampledFiles;
 
   constructor(table: FileTable) {
     this.#table = table;
@@ -53,18 +58,30 @@ export class FileSurvey {
   async hashDoubtful(hashOnWorkers: HashFiles | undefined): Promise<void> {
     const isAmbiguous = (path: string) =>
       this.#table.mayHaveContentOf(path, this.present.get(path) as FileStamp);
-    const largePaths = await this.#hashSmall(this.#unhashedPaths().filter(isAmbiguous));
+    const largePaths = await this.#hashSmall(this.#unhashedPaths().filter(isAmbiguous), () => true);
     if (hashOnWorkers !== undefined) await this.#hashLarge(largePaths, hashOnWorkers);
   }
 
   /**
-   * Hashes the remaining files within this machine's budget. Without a hash, `touch` would count as a
-   * change.
+   * Hashes or samples the remaining files within this machine's budget. Without a hash, `touch` would count
+   * as a change.
    *
    * @returns the files that are left for {@link hashOnWorkers}
    */
   hashRest(isDependency: (path: string) => boolean): Promise<string[]> {
-    return this.#hashSmall(this.#unhashedPaths().filter(isDependency));
+    const maySample = () => this.#sampledFilesLeft-- > 0;
+    return this.#hashSmall(this.#unhashedPaths().filter(isDependency), maySample);
+  }
+
+  /**
+   * Gives today's hashes to a version that a call saw before a `chmod` or `ln` during the calls. That version
+   * is gone, and without a hash it would be in doubt after the next `chmod`.
+   */
+  hashEarlier(path: string, seen: FileStamp, callsStartMs: number): void {
+    const now = this.present.get(path);
+    if (now === undefined || !hasHash(now) || (now.ctimeMs ?? 0) < callsStartMs) return;
+    if (isSameButForCtime(seen, now) && !hasHash(this.#table.withHash(path, seen)))
+      this.#table.learn(path, withHashesOf(now, seen));
   }
 
   hashOnWorkers(paths: readonly string[], hashOnWorkers: HashFiles): Promise<void> {
@@ -75,19 +92,25 @@ export class FileSurvey {
     return [...this.present].flatMap(([path, version]) => {
       if (version === undefined || version.sha256 !== undefined || version.names !== undefined)
         return [];
-      return this.#namedPaths.has(path) || version.bytes <= rerunLimits.hashedObservedBytes
-        ? path
-        : [];
+      return version.samples === undefined || this.#isHashedWhole(path) ? path : [];
     });
   }
 
-  /** Hashes files locally. Returns the named files that are too large for that. */
-  async #hashSmall(paths: readonly string[]): Promise<string[]> {
+  #isHashedWhole(path: string): boolean {
+    const { bytes } = this.present.get(path) as FileStamp;
+    return this.#namedPaths.has(path) || bytes <= rerunLimits.hashedObservedBytes;
+  }
+
+  /** Hashes files locally, and samples those that are too large for that. Returns the named ones of those. */
+  async #hashSmall(paths: readonly string[], maySample: () => boolean): Promise<string[]> {
     const largePaths: string[] = [];
     for (const [at, path] of paths.entries()) {
       // Reading is synchronous, so yield regularly to let Ctrl-C through.
       if (at % rerunLimits.filesPerTurn === 0) await nextTurn();
-      if (!this.#hashLocally(path) && this.#namedPaths.has(path)) largePaths.push(path);
+      if (this.#isHashedWhole(path) && this.#hashLocally(path)) continue;
+      if (!hasHash(this.present.get(path) as FileStamp) && maySample())
+        this.#read(path, { isWhole: false });
+      if (this.#namedPaths.has(path) && !this.present.get(path)?.sha256) largePaths.push(path);
     }
     return largePaths;
   }
@@ -98,7 +121,7 @@ export class FileSurvey {
       const version = this.present.get(path);
       const workerStamp = stamps[at];
       if (version && workerStamp && isUntouched(workerStamp, version))
-        this.#recordHash(path, workerStamp.sha256);
+        this.#recordHashes(path, workerStamp);
     }
   }
 
@@ -108,17 +131,26 @@ export class FileSurvey {
     if (version === undefined || version.sha256 !== undefined) return true;
     if (version.bytes > Math.min(rerunLimits.hashedFileBytes, this.#hashBytesLeft)) return false;
     this.#hashBytesLeft -= version.bytes;
-    try {
-      const sha256 = hash("sha256", readFileSync(path));
-      if (isUntouched(version, stampOf(path))) this.#recordHash(path, sha256);
-    } catch {
-      // A program may be executable but not readable. It is then compared by its stamp alone.
-    }
+    this.#read(path, { isWhole: true });
     return true;
   }
 
-  #recordHash(path: string, sha256: string | undefined): void {
-    const hashed = { ...(this.present.get(path) as FileStamp), sha256 };
+  /** A file that is hashed whole is sampled too, since a later plan's budget may not reach it. */
+  #read(path: string, { isWhole }: { readonly isWhole: boolean }): void {
+    const version = this.present.get(path) as FileStamp;
+    const isSmall = version.bytes <= sampledBytes;
+    try {
+      const sha256 = isWhole || isSmall ? hash("sha256", readFileSync(path)) : undefined;
+      const samples = isSmall ? undefined : hashSamples(path, version.bytes);
+      if (isUntouched(version, stampOf(path)))
+        this.#recordHashes(path, { ...version, sha256, samples });
+    } catch {
+      // A program may be executable but not readable. It is then compared by its stamp alone.
+    }
+  }
+
+  #recordHashes(path: string, hashes: FileStamp): void {
+    const hashed = withHashesOf(hashes, this.present.get(path) as FileStamp);
     this.present.set(path, hashed);
     this.#table.learn(path, hashed);
   }

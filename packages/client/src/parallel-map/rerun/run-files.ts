@@ -8,6 +8,7 @@ import {
   type FileRecord,
   FileSurvey,
   type HashFiles,
+  isAbsent,
   isFileDependency,
   type Listing,
   lastEarlierRevision,
@@ -186,7 +187,10 @@ async function lookAtObserved(
     }
   }
   for (const [path, { stamp }] of observations.outputs) {
-    if (stamp !== undefined && survey.present.has(path)) table.withHash(path, stamp);
+    if (stamp === undefined || isAbsent(stamp)) continue;
+    survey.lookAt(path);
+    table.withHash(path, stamp);
+    if (++count % rerunLimits.filesPerTurn === 0) await nextTurn();
   }
 }
 

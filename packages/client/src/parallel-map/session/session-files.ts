@@ -8,7 +8,9 @@ import {
   type FileStamp,
   firstOf,
   type HashFiles,
+  hasHash,
   hasSameContent,
+  isFileDependency,
   isOlderRun,
   type MatchedCalls,
   mergeObservations,
@@ -82,9 +84,12 @@ export class SessionFiles {
     this.#run = run;
     this.record = record;
     this.sources = sources;
-    const { survey } = run.planned?.compared.files ?? {};
-    const isTracked = (path: string) => record.table.latest(path) !== undefined;
-    this.#smallFileHashing = survey?.hashRest(isTracked) ?? Promise.resolve([]);
+    const { files, plan: planned } = run.planned?.compared ?? {};
+    // Without calls, no later step hashes what an interrupted session or an earlier release has left.
+    const isLeft = (path: string) =>
+      planned?.pending.length === 0 && !hasHash(files?.survey.present.get(path) as FileStamp);
+    const isDue = (path: string) => record.table.latest(path) !== undefined || isLeft(path);
+    this.#smallFileHashing = files?.survey.hashRest(isDue) ?? Promise.resolve([]);
   }
 
   /** Nothing is written before {@link save}. @throws NoRunError if a coordinator lacks a stored module */
@@ -254,10 +259,7 @@ export class SessionFiles {
     const files = await this.#inspect(results, true);
     const { survey, evidence, ofMap, unrecorded } = files;
     // Skip hashing after Ctrl-C. The next plan hashes the files that are still unchanged.
-    const { opened, outputs } = evidence.observations;
-    if (waits) await survey.hashRest((path) => opened.has(path));
-    if (waits)
-      await survey.hashRest((path) => outputs.has(path) || !this.record.table.latest(path));
+    if (waits) await this.#hashObserved(files);
     // Ignore write errors, since a full disk is reported when a result cannot be written.
     await mergeObservations(owner, storedRun.paths, unrecorded).catch(() => undefined);
     await this.save().catch(() => undefined);
@@ -303,6 +305,17 @@ export class SessionFiles {
       ...warn("outdated", new Map([...blockingCode, ...blocking]), update),
       ...warn("doubtful", doubtful, redoDoubtful),
     ];
+  }
+
+  /** Hashes what the calls have read, and with the rest of the budget what they have written. */
+  async #hashObserved({ survey, evidence: { observations } }: RunFiles): Promise<void> {
+    const { opened, outputs } = observations;
+    await survey.hashRest((path) => opened.has(path));
+    await survey.hashRest((path) => outputs.has(path) || !this.record.table.latest(path));
+    const startMs = this.record.watched?.lookedMs ?? Infinity;
+    for (const entry of observations.entries())
+      if (isFileDependency(entry)) survey.hashEarlier(entry[1], entry[2], startMs);
+    for (const [path, { stamp }] of outputs) if (stamp) survey.hashEarlier(path, stamp, startMs);
   }
 
   /** Stores the modules that only calls have found, so that a later edit can be compared with them. */
