@@ -28,7 +28,7 @@ from typing import Any
 import cloudpickle
 import numpy
 
-from acme_js import _arrays, _bytecode, _caches, _libraries
+from acme_js import _arrays, _bytecode, _caches, _libraries, _omegaconf
 from acme_js._modules import UsersModules
 from acme_js._programs import definitions
 
@@ -63,10 +63,12 @@ class Fingerprints:
     """Computes fingerprints, and records the modules, names and sizes found along the way.
 
     It keeps all visited values alive, so use a new instance for each map. Without
-    ``empties_caches``, the caches that format 2 did not know count as state.
+    ``empties_caches``, the caches that format 2 did not know count as state. Without
+    ``resolves_configs``, a config counts by its pickle, as it did up to 0.5.0.
     """
 
-    def __init__(self, empties_caches: bool = True) -> None:
+    def __init__(self, empties_caches: bool = True, resolves_configs: bool = True) -> None:
+        self.resolves_configs, self.has_resolved_configs = resolves_configs, False
         self.empties_caches = empties_caches
         self.has_emptied_caches = False
         #: The class of an object whose state format 2 compared only in part, for each code part or
@@ -389,6 +391,10 @@ class _Walk:
         elif home := _libraries.home_of(value):
             self._found.imported[id(value)] = value
             yield "?", home
+        elif self._found.resolves_configs and (config := _omegaconf.resolved(value)):
+            self._found.has_resolved_configs = True
+            yield "?", config[0]
+            yield from _entries(config[1])
         else:
             yield from self._state(value)
 

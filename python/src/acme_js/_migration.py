@@ -2,6 +2,7 @@
 
 - Code and inputs that match by that release's rules keep their results. Format 1 is that of 0.3.0.
   Format 2, of 0.4.0, is today's with fewer caches left out.
+- Up to 0.5.0, an OmegaConf config counted by its pickle, also in today's format.
 - An object whose state that release compared only in part matches nothing, since the results may
   already be stale.
 - While the code is unchanged, calls go on without the settings that the release did not send, so
@@ -31,7 +32,7 @@ class Migration(NamedTuple):
     settings: Settings
     #: The fields `former` of the request, and `migration` of the stored function.
     former: dict[str, Any]
-    record: dict[str, Any]
+    record: dict[str, Any] | None
     warnings: list[str]
 
 
@@ -39,9 +40,14 @@ def migrate(
     stored: dict[str, Any] | None, now: MapFingerprints, settings: Settings
 ) -> Migration | None:
     """Returns None unless ``stored``, the function in the run folder, goes back to a release."""
-    if stored is None or (began := _format_of_results(stored)) == FORMAT:
+    if stored is None:
         return None
-    parts, references = _former_fingerprints(stored, now, began)
+    unresolved = now
+    if now.found.has_resolved_configs:
+        unresolved = MapFingerprints(now.definition, Fingerprints(resolves_configs=False))
+    if (began := _format_of_results(stored)) == FORMAT:
+        return None if unresolved is now else _with_pickled_configs(stored, unresolved, settings)
+    parts, references = _former_fingerprints(stored, unresolved, began)
     sent = {k: one for k, one in settings.items() if _was_sent(k, one, began)}
     left_out = now.setting_parts({k: one for k, one in settings.items() if k not in sent})
     unchanged = [{**one, **now.setting_parts(sent)} for one in (parts, now.code_parts) if one]
@@ -59,6 +65,17 @@ def migrate(
             "on without: to compute it with the settings of this process, give another output_dir"
         )
     return Migration(used, former, {"isSameCode": is_same, "format": began}, warnings)
+
+
+def _with_pickled_configs(
+    stored: dict[str, Any], old: MapFingerprints, settings: Settings
+) -> Migration:
+    former: dict[str, Any] = {"references": old.references}
+    parts = {**old.code_parts, **old.setting_parts(settings)}
+    # Once the run has today's parts, the former ones would hide a change of a resolved value.
+    if stored["parts"] == parts:
+        former["parts"] = parts
+    return Migration(settings, former, None, [])
 
 
 def _format_of_results(stored: dict[str, Any]) -> int:
@@ -80,7 +97,8 @@ def _former_fingerprints(
     """Returns the code parts, or None if the stored run cannot have them, and the references."""
     # A run of 0.3.0 that 0.4.0 has continued stores the fingerprints of the latter.
     if now.found.has_emptied_caches and (began == 2 or stored.get("format") == 2):
-        old = MapFingerprints(now.definition, Fingerprints(empties_caches=False))
+        found = Fingerprints(empties_caches=False, resolves_configs=False)
+        old = MapFingerprints(now.definition, found)
         # Some caches may have been empty then, and others filled as they are now.
         same = {k: one for k, one in now.code_parts.items() if stored["parts"].get(k) == one}
         return {**old.code_parts, **same}, old.references

@@ -93,8 +93,9 @@ class PickledMap:
         if migration is None:
             return
         self._settings = migration.settings
-        self._pickled.update(parts=self._parts(), migration=migration.record)
-        self._pickled["extended"] = self.found.extended
+        if migration.record is not None:
+            self._pickled.update(parts=self._parts(), migration=migration.record)
+            self._pickled["extended"] = self.found.extended
         self.request["former"] = migration.former
         self.warnings += migration.warnings
 
