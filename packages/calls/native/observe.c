@@ -33,6 +33,7 @@
 //   S v   the user's code asked for its size
 //   Y v   the user's code asked for its age
 //   V     is the name of an environment variable that the user's code read, whether set or not
+//   O     names a part of another run that was read    its state; see `run-reads.ts`
 //
 // The library must never change what a program does:
 // - Recording uses bare system calls and a small stack buffer. It keeps errno, holds no lock and no
@@ -107,6 +108,8 @@ static void start(void) {
   loading_pid = syscall(SYS_getpid);
   const char *path = value_of(environ, RECORDS), *asked = value_of(environ, "ACME_CHECK_PROGRAM=");
   if (path && strlen(path) < sizeof records_path) strcpy(records_path, path);
+  // A server through which Python reads other runs writes its own records, of the kind O.
+  if (value_of(environ, "ACME_RUN_READS=")) is_stopped = 1;
   // MemorySanitizer would take the results of our system calls for uninitialized memory.
   if (__sanitizer_set_report_path) stop_recording("sanitizer");
   const char *name = name_of((const char *)getauxval(AT_EXECFN) ?: "");

@@ -135,6 +135,7 @@ export {
   type CallFailed,
   CallKilledError,
   type CallOutcome,
+  CallReads,
   type CallResult,
   type CallValues,
   type ChangedCalls,

@@ -135,7 +135,9 @@ export type ServeRequest = { readonly id: number; readonly cwd?: string | undefi
       readonly options: Options;
     }
   | ({ readonly op: "resume"; readonly detach?: boolean; readonly options: Options } & RunTarget)
-  | ({ readonly op: "describe" | "version" | "count" | "wait" | "cancel" } & RunTarget)
+  | ({ readonly op: "version" | "wait" | "cancel" } & RunTarget)
+  | ({ readonly op: "describe"; readonly isLookup?: boolean | undefined } & RunTarget)
+  | ({ readonly op: "count"; readonly atMost?: number | undefined } & RunTarget)
   | ({ readonly op: "table"; readonly withLayout?: boolean | undefined } & RunTarget)
   | ({ readonly op: "report"; readonly file?: string | undefined } & RunTarget)
   | ({

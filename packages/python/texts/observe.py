@@ -316,7 +316,8 @@ class Reports:
     def _unplaced_reads(self, text: str, events: list[Record]) -> list[str]:
         """Returns the files that the library has seen being read, but Python's wrappers not."""
         is_library = self._observer.places.is_plainly_library
-        read = (path for head, path, _ in records.parsed(text) if head[:1] in ("R", "U", "N"))
+        kinds = ("R", "U", "N", "O")
+        read = (path for head, path, _ in records.parsed(text) if head[:1] in kinds)
         paths = dict.fromkeys(Places.absolute(one) for one in read if not is_library(one))
         known = {path for head, path, _ in events if head == OPENED}.union(self.modules)
         return [one for one in paths if one not in known and not self._stored.has(one)]

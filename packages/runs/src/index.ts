@@ -59,6 +59,7 @@ export type {
   ResultInfo as ResultFacts,
 } from "./core/plan-types.js";
 export { computedUnder } from "./core/restorable.js";
+export { parseRead } from "./core/run-reads.js";
 export { closeSnapshot, type Listing, snapshotBefore, snapshotOf } from "./core/snapshots.js";
 export {
   NoResultError,
@@ -74,6 +75,7 @@ export {
 } from "./errors.js";
 export { filesInFolder, stampFrom, stampOf, statOf, visibleNames } from "./files/file-stamp.js";
 export { frameParts, readFrames, writeFrames } from "./files/frame-files.js";
+export { listenToReads } from "./files/read-listener.js";
 export {
   describeResult,
   holdsNothing,
@@ -221,6 +223,7 @@ export { type RunResults, readResults } from "./table/read-results.js";
 export { readSerialized } from "./table/read-serialized.js";
 export { isResultsTable, type TableFormat, unescaped } from "./table/results-table.js";
 export type { MapFields, ResultRow, TypedMap } from "./table/row-types.js";
+export { currentRunParts, findRunToRead, RunParts } from "./table/run-parts.js";
 export type { RowSelection } from "./table/select-rows.js";
 export { acceptPlan } from "./upkeep/accept-plan.js";
 export { dropCopied } from "./upkeep/drop-copied.js";

@@ -140,6 +140,8 @@ export const rerunLimits = Object.freeze({
   sampleBytes: 16_384,
   /** The files of which a session takes first samples, since each costs `sampleCount` seeks. */
   sampledFiles: 20_000,
+  /** Hexadecimal digits of the hash of what a call has read of another run. */
+  resultHashChars: 24,
   /** Maximum entries in one watched folder, and files in all of them. Folders beyond these limits are not watched. */
   folderEntries: 10_000,
   folderFiles: 500_000,

@@ -25,10 +25,12 @@ export type {
   Output,
   StaleOutput,
 } from "./core/observed-lines.js";
+export { parseRead } from "./core/run-reads.js";
 export { ResultValueError } from "./errors.js";
 export { stampFrom, stampOf, statOf, visibleNames } from "./files/file-stamp.js";
 export type { ArrayHolder } from "./files/held-parts.js";
 export { appendObserved } from "./files/observed-writer.js";
+export { listenToReads } from "./files/read-listener.js";
 export {
   describeResult,
   ResultFiles,

@@ -26,6 +26,8 @@ POLL_SECONDS = 0.1
 READ_BYTES = 2**20
 #: How long to wait for the process to cancel its jobs. It then continues in the background.
 CLOSE_SECONDS = 60
+#: Names the file in which the preloaded library records what a call uses.
+RECORDS_VARIABLE = "ACME_FILE_RECORDS"
 
 Event = dict[str, Any]
 
@@ -33,8 +35,13 @@ Event = dict[str, Any]
 class Connection:
     """A server process, which exits when this object is closed or collected, or Python dies."""
 
-    def __init__(self) -> None:
+    def __init__(self, only_reads: bool = False) -> None:
+        """With ``only_reads``, the server tells an observed call what it has read of runs."""
         command = acme_command()
+        variables = inherited_variables()
+        self.records_reads = only_reads and is_in_observed_call()
+        if self.records_reads:
+            variables["ACME_RUN_READS"] = variables[RECORDS_VARIABLE]
         self.surroundings = surroundings()
         read, write = os.pipe()
         self._answers = os.fdopen(read, "rb", buffering=0)
@@ -47,7 +54,7 @@ class Connection:
                 stdout=self._messages,
                 stderr=self._messages,
                 pass_fds=[write],
-                env=inherited_variables(),
+                env=variables,
                 # Jupyter interrupts the whole process group, which must not include the workers.
                 start_new_session=True,
             )
@@ -148,6 +155,10 @@ class Connection:
             message = f"the acme process has ended unexpectedly ({code}); finished results are kept"
             raise AcmeError(f"{message}: run the map again to resume it", "SERVE_ENDED")
         return [event for event in events if event.get("event") != "progress"]
+
+
+def is_in_observed_call() -> bool:
+    return RECORDS_VARIABLE in os.environ
 
 
 def surroundings() -> list[Any]:

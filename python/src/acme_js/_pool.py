@@ -10,7 +10,7 @@ import os
 import threading
 from collections.abc import Iterator
 
-from acme_js._connection import Connection, surroundings
+from acme_js._connection import Connection, is_in_observed_call, surroundings
 from acme_js._display import Display
 
 #: The maximum number of processes kept after concurrent use.
@@ -22,18 +22,20 @@ _connections: list[Connection] = []
 
 
 @contextlib.contextmanager
-def borrowed(starts_workers: bool = False) -> Iterator[Connection]:
+def borrowed(starts_workers: bool = False, only_reads: bool = False) -> Iterator[Connection]:
     """Lends a connection to this thread.
 
     With ``starts_workers``, servers that inherited an outdated environment from this process are
-    replaced, so that the workers get the current one.
+    replaced, so that the workers get the current one. In an observed call, ``only_reads`` gets a
+    server of its own kind, whose files are not observed.
     """
-    connection = _take_idle()
+    records_reads = only_reads and is_in_observed_call()
+    connection = _take_idle(records_reads)
     while connection and starts_workers and connection.surroundings != surroundings():
         connection.close()
-        connection = _take_idle()
+        connection = _take_idle(records_reads)
     if connection is None:
-        connection = Connection()
+        connection = Connection(only_reads)
         connection.in_use.acquire()
         with _lock:
             _connections.append(connection)
@@ -64,11 +66,12 @@ def end_kept_jobs() -> None:
                 connection.ask({"op": "endJobs"}, display)
 
 
-def _take_idle() -> Connection | None:
+def _take_idle(records_reads: bool | None = None) -> Connection | None:
     with _lock:
         # A connection with persistent workers now belongs to a `Cluster`, so drop it.
         _connections[:] = [one for one in _connections if one.is_open and one.cluster is None]
-        return next((one for one in _connections if one.in_use.acquire(blocking=False)), None)
+        fitting = (one for one in _connections if records_reads in (None, one.records_reads))
+        return next((one for one in fitting if one.in_use.acquire(blocking=False)), None)
 
 
 def _forget() -> None:

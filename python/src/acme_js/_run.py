@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 #: How many results are requested at once while iterating.
 VALUES_AT_ONCE = 1000
 
+#: The requests that leave a run as it is.
+_READS = {"describe", "version", "table", "count", "values", "wait"}
 _OF_RESUME = {"n_workers", "partition", "mem_per_worker", "setup_timeout", "verbose", "logfile"}
 _OF_RESUME |= OURS - {"pack", "seed", *OF_CODE}
 
@@ -46,7 +48,7 @@ def open_run(
         Allows reading the pickles of another user's run, and resuming it. Both execute that
         user's code.
     """
-    found = Run(os.path.abspath(os.path.expanduser(folder)), name, trust).describe()
+    found = Run(os.path.abspath(os.path.expanduser(folder)), name, trust)._look_up()
     return Run(found["folder"], found["name"], trust)
 
 
@@ -70,7 +72,7 @@ class Run:
     @property
     def results_container(self) -> str | None:
         """The path of the HDF5 file with all results."""
-        return self.describe()["container"]
+        return self._look_up()["container"]
 
     @property
     def results(self) -> Results:
@@ -168,6 +170,10 @@ class Run:
         counts = f"{run['done']} of {run['calls']} done, {run['failed']} failed"
         return f"<Run of {self.name} in {self.folder}: {counts}{state}>"
 
+    def _look_up(self) -> dict[str, Any]:
+        """Like ``describe``, without making a call that asks depend on the run's counts."""
+        return self._read({"op": "describe", "isLookup": True})
+
     def _pinned(self, connection: Connection | None = None) -> Run:
         """Pins the run's version, so that reads raise if its function or inputs later change."""
         ask = {"op": "version", **self._which}
@@ -178,13 +184,14 @@ class Run:
         """Sends a request to a fresh server process, since a pooled server could neither cancel a
         wait nor unload the run's modules.
         """
-        with contextlib.closing(Connection()) as connection:
+        with contextlib.closing(Connection(request["op"] in _READS)) as connection:
             return connection.ask({**request, **self._which}, display)
 
     def _read(
         self, request: dict[str, Any], on_event: Callable[[Event], None] | None = None
     ) -> Any:
-        with _pool.borrowed() as connection, Display() as display:
+        only_reads = request["op"] in _READS
+        with _pool.borrowed(only_reads=only_reads) as connection, Display() as display:
             return connection.ask({**request, **self._which}, display, on_event)
 
 
@@ -202,12 +209,21 @@ class Results:
         return self._run._read({"op": "count"})
 
     def __getitem__(self, which: int | slice) -> Any:
-        positions = range(len(self))
+        positions = range(self._count_for(which))
         if isinstance(which, slice):
             return [self._values(at, at + 1)[0] for at in positions[which]]
         if not -len(positions) <= operator.index(which) < len(positions):
             raise IndexError(f"there is no call {which}: the run has {len(positions)} calls")
         return self._values(positions[which], positions[which] + 1)[0]
+
+    def _count_for(self, which: int | slice) -> int:
+        """Counts only as far as needed, so that a call that reads one result outlasts new ones."""
+        if not isinstance(which, slice):
+            which = slice(operator.index(which), operator.index(which) + 1)
+        bounds = (which.start or 0, which.stop, which.step or 1)
+        if which.stop is None or min(map(operator.index, bounds)) < 0:
+            return len(self)
+        return self._run._read({"op": "count", "atMost": operator.index(which.stop)})
 
     def __iter__(self) -> Iterator[Any]:
         return self._read_all(range(len(self)))

@@ -1,6 +1,7 @@
 // Handles the `acme serve` requests that read a run's state, table and results, wait for it or cancel it.
 import { setTimeout as sleep } from "node:timers/promises";
 import {
+  CallReads,
   cancelRun,
   describeRun,
   PythonReader,
@@ -21,14 +22,17 @@ type RunRequest = Extract<ServeRequest, { folder: string }>;
 export class RunReader {
   readonly #answers: AnswerWriter;
   readonly #pythonReader = new PythonReader();
+  readonly #callReads = new CallReads();
 
   constructor(answers: AnswerWriter) {
     this.#answers = answers;
   }
 
-  async describe({ folder, name }: RunRequest): Promise<object> {
+  async describe(request: RunRequest & { readonly op: "describe" }): Promise<object> {
+    const { folder, name, isLookup } = request;
     await updateContainer(folder, { name });
-    return summarizeRun(await describeRun(folder, { name }));
+    const describe = () => describeRun(folder, { name });
+    return summarizeRun(await (isLookup ? this.#callReads.lookingUp(describe) : describe()));
   }
 
   version(request: RunRequest): Promise<string> {
@@ -53,12 +57,12 @@ export class RunReader {
 
   /** @throws NoRunError if the run's version differs from the one in the request */
   async #checkRunVersion(request: RunRequest): Promise<RunRequest> {
-    if (request.version !== undefined) await this.count(request);
+    if (request.version !== undefined) await this.#pythonReader.count(request, 0);
     return request;
   }
 
-  count(request: RunRequest): Promise<number> {
-    return this.#pythonReader.count(request);
+  count(request: RunRequest & { readonly op: "count" }): Promise<number> {
+    return this.#pythonReader.count(request, request.atMost);
   }
 
   /** Sends at least one result of a range. Stops early at an unreadable result or at the size limit. */
@@ -78,7 +82,11 @@ export class RunReader {
     return summarizeRun(await cancelRun(folder, { name }));
   }
 
-  async wait({ folder, name }: RunRequest, signal: AbortSignal): Promise<object> {
+  wait(request: RunRequest, signal: AbortSignal): Promise<object> {
+    return this.#callReads.lookingUp(() => this.#wait(request, signal));
+  }
+
+  async #wait({ folder, name }: RunRequest, signal: AbortSignal): Promise<object> {
     const runEnd = waitForRun(folder, { name });
     const { servePollMs, servePollShare } = commandLimits;
     for (;;) {

@@ -106,10 +106,12 @@ class Session {
       case "setup":
         return raceWithAbort(setUpCluster(request), signal);
       case "describe":
+        return this.#runs.describe(request);
+      case "count":
+        return this.#runs.count(request);
       case "version":
       case "table":
       case "report":
-      case "count":
       case "values":
       case "cancel":
         return this.#runs[request.op](request as never);

@@ -10,6 +10,7 @@ import {
   type FileStamp,
   type ObservationGap,
   type Output,
+  parseRead,
   stampFrom,
   stampOf,
   statOf,
@@ -100,6 +101,8 @@ class Reducer {
   readonly #listedDirectly = new Map<string, boolean>();
   readonly #patterns = new Set<string>();
   readonly #links = new Map<string, string>();
+  /** The first state of each part of another run that was read. */
+  readonly #runReads = new Map<string, string>();
 
   constructor(rules: ActivityRules) {
     this.#rules = rules;
@@ -130,7 +133,7 @@ class Reducer {
       if (use.isLookedAt) activity.lookedAt.add(path);
       if (use.read !== undefined) activity.used.push(["updated", path, output[2] ?? absentFile]);
     }
-    for (const entry of [...this.#listingEntries(), ...this.#linkEntries()])
+    for (const entry of [...this.#listingEntries(), ...this.#linkEntries(), ...this.#runEntries()])
       activity.used.push(entry);
     return {
       ...activity,
@@ -165,6 +168,7 @@ class Reducer {
     else if (kind === "Q")
       this.#listedDirectly.set(path, otherPath === "stat" || !!this.#listedDirectly.get(path));
     else if (kind === "K") this.#links.set(path, this.#links.get(path) ?? otherPath);
+    else if (kind === "O") this.#runReads.set(path, this.#runReads.get(path) ?? otherPath);
     else if (kind === "J") this.#addResolved(record.path, otherPath);
     else if (kind === "I")
       this.#addSoftware(
@@ -290,6 +294,16 @@ class Reducer {
         entries.push(["listing", folder, namesIn(folder)]);
     }
     return entries;
+  }
+
+  /** A run that the call has computed itself is no input, and neither is the call's own run. */
+  #runEntries(): Dependency[] {
+    return [...this.#runReads].flatMap(([text, state]): Dependency[] => {
+      const { folder, name } = parseRead(text);
+      const container = `${folder}/${name}.h5`;
+      const isInput = this.#counts(container) && !this.#isOwn(container) && !this.#isOwn(folder);
+      return isInput ? [["result", text, state]] : [];
+    });
   }
 
   #linkEntries(): Dependency[] {

@@ -2,6 +2,7 @@
 // function ahead of its own, so that the hooks also see what modules do while they are loaded.
 import { syncBuiltinESMExports } from "node:module";
 import { fileURLToPath } from "node:url";
+import { listenToReads } from "@acme/runs/write";
 import { runningTask } from "@acme/runtime/task";
 import { exportsOf, hasReceivedCode } from "@acme/serialize";
 import { callerFinder } from "./node-callers.js";
@@ -40,6 +41,10 @@ function installHooks(): NodeRecorder {
   // This comes last, because it must see the caller of `Worker` instead of another hook.
   hookGaps(context);
   syncBuiltinESMExports();
+  listenToReads({
+    isOn: () => recording.isOn,
+    note: (path, second) => recording.add({ kind: "O", path, second }),
+  });
   return {
     takeOutside() {
       modules.catchUp();

@@ -20,7 +20,10 @@ const secondMs = 1_000;
 
 interface TrackedEntry {
   readonly entry: Dependency;
-  /** Whether the file could have changed again without getting another timestamp. */
+  /**
+   * Whether a change would not show here: the file could have changed again without getting another timestamp,
+   * or the entry is a result of another run, which only a plan compares.
+   */
   readonly isAmbiguous: boolean;
 }
 
@@ -36,7 +39,8 @@ export class ProcessReads {
     return entries.filter((entry) => {
       if (this.#entries.has(keyOf(entry)) || this.#isFull) return false;
       const changedMs = isFileDependency(entry) ? (entry[2].ctimeMs ?? 0) : 0;
-      const isAmbiguous = changedMs > startMs - 2 * secondMs && changedMs % secondMs === 0;
+      const isAmbiguous =
+        entry[0] === "result" || (changedMs > startMs - 2 * secondMs && changedMs % secondMs === 0);
       return this.#entries.set(keyOf(entry), { entry, isAmbiguous });
     });
   }

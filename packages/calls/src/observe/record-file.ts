@@ -30,6 +30,7 @@ type RecordKind =
   | "J"
   | "V"
   | "I"
+  | "O"
   | "G";
 
 export interface FileRecord {
@@ -47,7 +48,7 @@ export const gapRecord = (reason: string, program = ""): string => `G ${reason}\
 /** Skips what is not a whole record, as after a write to a full disk. */
 export function* parseRecords(text: string): Generator<FileRecord> {
   const recordPattern =
-    /(?:([RUXCTLSY])((?: \d+){7})|([WADMFNPQKJVI])|G ([a-z]+))\0([^\0]*)\0([^\0]*)\0/g;
+    /(?:([RUXCTLSY])((?: \d+){7})|([WADMFNPQKJVIO])|G ([a-z]+))\0([^\0]*)\0([^\0]*)\0/g;
   for (const [
     ,
     readKind,

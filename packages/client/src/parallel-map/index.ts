@@ -84,6 +84,7 @@ export type { DryRunReport, EstimateOptions, MapEstimate } from "./run/trial-cal
 export { makeObjectsFolder, type ObjectsFolder } from "./session/objects-folder.js";
 export { storedFunctionIn, variablesOfCalls } from "./session/pickled-run.js";
 export { type CallOutcome, readCallLog } from "./status/call-log.js";
+export { CallReads } from "./status/call-reads.js";
 export { describeRun, type RunDescription } from "./status/describe-run.js";
 export { type ListedRun, type ListRunsOptions, listRuns } from "./status/list-runs.js";
 export { type LiveRun, liveRuns } from "./status/live-runs.js";

@@ -5,6 +5,7 @@ import type { Difference } from "./difference.js";
 import { folderOf, isIncidental, isLog, isNote, nameOf, typeOf } from "./file-names.js";
 import { type FileStamp, isAbsent } from "./file-versions.js";
 import type { RunOutputs } from "./run-outputs.js";
+import { describeRead, noRun, parseRead } from "./run-reads.js";
 import type { ShadowFinder } from "./search-paths.js";
 
 export interface Change {
@@ -75,6 +76,11 @@ function valueChange(
   const doubt = (reason: string): Change => ({ verdict: "doubtful", reason });
   if (kind === "interpreter") return doubt(`the interpreter was ${oldState}, and is ${newState}`);
   if (kind === "program") return doubt(`${name} was ${oldState}, and is ${newState}`);
+  if (kind === "result") {
+    if (newState === noRun) return doubt(`the run ${shown(parseRead(name).folder)} is gone`);
+    const event = oldState === noRun ? "is new" : "changed";
+    return { verdict: "outdated", reason: `${describeRead(name, shown)} ${event}` };
+  }
   if (kind === "search") {
     const loaded = shadowed(`${oldState}`, `${newState}`);
     return loaded === undefined ? undefined : doubt(`${name} now leads to another ${loaded}`);

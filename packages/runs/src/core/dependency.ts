@@ -8,6 +8,7 @@
 //   ["file", "/study/raw/s01/a.txt", { bytes: 2, mtimeMs: … }]
 //   ["variable", "CUTOFF", "6b86b273ff34fce1"]
 import type { FileStamp, FileVersion } from "./file-versions.js";
+import { parseRead, readName } from "./run-reads.js";
 
 /**
  * - `file`: data that the call read, or that an argument names. `named` if such a file had changed since the
@@ -37,6 +38,7 @@ export type NamesKind = "listing" | "glob";
  * - `program`: the file that the submitting program's PATH gives for a name.
  * - `search`: the folders of a variable such as PYTHONPATH in the submitting program.
  * - `interpreter`: the Python or Node that runs the function.
+ * - `result`: a result or another part of another run; see `run-reads.ts`.
  */
 export type ValueKind =
   | "path"
@@ -49,7 +51,8 @@ export type ValueKind =
   | "software"
   | "program"
   | "search"
-  | "interpreter";
+  | "interpreter"
+  | "result";
 
 export type FileDependency = readonly [kind: FileKind, path: string, state: FileVersion];
 export type NamesDependency = readonly [kind: NamesKind, path: string, state: readonly string[]];
@@ -74,6 +77,10 @@ export const keyOf = ([kind, name]: Dependency): string => `${kind} ${name}`;
 export function moveDependency(entry: Dependency, move: (path: string) => string): Dependency {
   const [kind, name, state] = entry;
   if (kind === "glob") return [kind, move(name), state.map(move)];
+  if (kind === "result") {
+    const read = parseRead(name);
+    return [kind, readName({ ...read, folder: move(read.folder) }), state];
+  }
   return [kind, move(name), kind === "program" ? move(state) : state] as Dependency;
 }
 

@@ -21,6 +21,7 @@ import {
 import { expandGlob } from "./globs.js";
 import { wholeRun } from "./observed-lines.js";
 import type { RunOutputs } from "./run-outputs.js";
+import { withoutMark } from "./run-reads.js";
 
 export interface Surroundings {
   readonly today: Today;
@@ -83,6 +84,7 @@ function changedValue(
   const now = today.value(kind, name) ?? before;
   // An earlier release did not record which versions were installed.
   if (now === before || (kind === "software" && before === "")) return undefined;
+  if (kind === "result" && withoutMark(now) === withoutMark(before)) return undefined;
   const left = outputs.get(name);
   if (left === undefined) return [kind, name, now];
   // Another call may have written the path since. Only its disappearance is somebody else's doing.

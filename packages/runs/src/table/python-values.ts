@@ -5,7 +5,9 @@ import { readPart, readStart } from "../files/frame-files.js";
 import { storedFile } from "../files/stored-files.js";
 import type { StoredRun } from "../records/run-file.js";
 import { RunState, type StoredResult } from "../state/run-state.js";
-import { type RunResults, readResults } from "./read-results.js";
+import { type OpenTable, openTable } from "./open-table.js";
+import { readValue } from "./read-results.js";
+import { RunParts } from "./run-parts.js";
 import { arrayShapes, finishedCall, readCallArrays } from "./stored-calls.js";
 
 /** One result, ready to be pickled for Python. */
@@ -19,11 +21,13 @@ export interface ResultForPython {
 
 /** A snapshot of a run's results. */
 export class PythonValues {
+  readonly parts: RunParts;
   readonly #state: RunState;
-  #results: Promise<RunResults> | undefined;
+  #table: Promise<OpenTable> | undefined;
 
   private constructor(state: RunState) {
     this.#state = state;
+    this.parts = new RunParts(state);
   }
 
   static async load(storedRun: StoredRun): Promise<PythonValues> {
@@ -61,9 +65,8 @@ export class PythonValues {
 
   /** Pickles the value that `readResults` returns, for results of programs, JavaScript and Python files. */
   async #pickleConverted(id: number, outputCount: number): Promise<Uint8Array> {
-    const { folder, name } = this.#state.storedRun.paths;
-    this.#results ??= readResults(folder, { name });
-    const value = await (await this.#results).value(id);
+    this.#table ??= openTable(this.#state);
+    const value = await readValue(this.#state, (await this.#table).table, id);
     return toPickle(outputCount > 1 ? new PyTuple(value as never[]) : value);
   }
 }

@@ -7,7 +7,7 @@ import { withPlainNumbers } from "@acme/runtime/values";
 import { onlyElement } from "../container/fields.js";
 import { objectFiles } from "../container/object-files.js";
 import { NoResultError } from "../errors.js";
-import { findRun, folderOf, type RunTarget, type WhichRun } from "../records/find-run.js";
+import { folderOf, type RunTarget, type WhichRun } from "../records/find-run.js";
 import { RunState, type StoredResult } from "../state/run-state.js";
 import { logReader } from "./call-logs.js";
 import { openTable } from "./open-table.js";
@@ -21,8 +21,9 @@ import {
   tableFormats,
 } from "./results-table.js";
 import type { MapFields, ResultRow, TypedMap } from "./row-types.js";
+import { findRunToRead, RunParts } from "./run-parts.js";
 import { type RowSelection, selectRows } from "./select-rows.js";
-import { arrayShapes, finishedCall, readCallArrays } from "./stored-calls.js";
+import { arrayShapes, finishedCall, positionOf, readCallArrays } from "./stored-calls.js";
 import type { TableRows } from "./table-rows.js";
 
 /** A snapshot of a run's results from {@link readResults}. Iterating streams one row per call, in input order. */
@@ -107,12 +108,14 @@ export async function readResults<Fields extends object>(
   which: WhichRun = {},
 ): Promise<RunResults<Fields>> {
   checkOptions(["name"], which);
-  const storedRun = await findRun(folderOf(target), which);
+  const storedRun = await findRunToRead(folderOf(target), which);
   const openedTable = await openTable(await RunState.load(storedRun, { streams: true }));
   const { state, table, warnings } = openedTable;
   const { columns } = table;
   const readLog = logReader(storedRun);
+  const parts = new RunParts(state, table);
   async function* iterateRows(selection: RowSelection = {}): AsyncGenerator<Fields & ResultRow> {
+    await parts.note("table");
     for await (const batch of selectRows(table, selection)) {
       for (const cells of batch) {
         const fields = columns.map((name, k) => [name, withPlainNumbers(cells[k])]);
@@ -121,10 +124,18 @@ export async function readResults<Fields extends object>(
     }
   }
   return {
-    count: state.count,
-    columns,
-    inputColumns: table.inputColumns,
-    resultColumns: table.resultColumns,
+    get count() {
+      return parts.noted("count", state.count);
+    },
+    get columns() {
+      return parts.noted("columns", columns);
+    },
+    get inputColumns() {
+      return parts.noted("columns", table.inputColumns);
+    },
+    get resultColumns() {
+      return parts.noted("columns", table.resultColumns);
+    },
     warnings,
     [Symbol.asyncIterator]: iterateRows,
     async rows(selection) {
@@ -132,15 +143,23 @@ export async function readResults<Fields extends object>(
       for await (const row of iterateRows(selection)) rows.push(row);
       return rows;
     },
-    text: (format = "csv", selection = {}) => streamText(table, format, selection),
+    async *text(format = "csv", selection = {}) {
+      await parts.note("table");
+      yield* streamText(table, format, selection);
+    },
     async *pythonLines() {
+      await parts.note("table");
       for await (const batch of table.read({ isExact: true })) {
         yield batch.map((cells) => pythonRowLine(columns, cells)).join("");
       }
     },
     pythonLayout: () => buildPythonLayout(openedTable),
-    value: async <T>(call: number) => (await readValue(state, table, call)) as T,
+    async value<T>(call: number) {
+      await parts.note(`call ${call}`);
+      return (await readValue(state, table, call)) as T;
+    },
     async log(call) {
+      await parts.note(`log ${call}`);
       requirePosition(state, call);
       return readLog(call);
     },
@@ -163,7 +182,8 @@ async function* streamText(
   }
 }
 
-async function readValue(state: RunState, table: TableRows, id: number): Promise<unknown> {
+/** @throws NoResultError, SerializedFileError */
+export async function readValue(state: RunState, table: TableRows, id: number): Promise<unknown> {
   const call = await finishedCall(state, requirePosition(state, id));
   const { written, folder } = call.result as StoredResult;
   const names = [...arrayShapes(written).keys()];
@@ -185,11 +205,9 @@ async function readValue(state: RunState, table: TableRows, id: number): Promise
 }
 
 /** @throws NoResultError if no call has that number */
-function requirePosition({ storedRun, count }: RunState, id: number): number {
-  const { ids } = storedRun.calls;
-  // Most calls keep their position in an update, and searching for each would take quadratic time.
-  const at = ids === undefined || ids[id] === id ? id : ids.indexOf(id);
-  if (Number.isInteger(at) && at >= 0 && at < count) return at;
+function requirePosition(state: RunState, id: number): number {
+  const at = positionOf(state, id);
+  if (at !== undefined) return at;
   throw new NoResultError(id, "the run has no such call; its table lists them in the column call");
 }
 

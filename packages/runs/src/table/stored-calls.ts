@@ -28,6 +28,14 @@ export async function finishedCall(
   throw new NoResultError(id, reason, undefined, callName({ index: at, taskId: id }, isPython));
 }
 
+/** Returns undefined if no call has that number. */
+export function positionOf({ storedRun, count }: RunState, id: number): number | undefined {
+  const { ids } = storedRun.calls;
+  // Most calls keep their position in an update, and searching for each would take quadratic time.
+  const at = ids === undefined || ids[id] === id ? id : ids.indexOf(id);
+  return Number.isInteger(at) && at >= 0 && at < count ? at : undefined;
+}
+
 /** Returns the shapes of a result's array outputs, by name. */
 export function arrayShapes({ shapes = [], apart }: WrittenResult): Map<string, readonly number[]> {
   if (shapes.length === 0) return new Map();

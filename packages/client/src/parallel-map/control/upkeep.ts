@@ -4,6 +4,7 @@ import {
   consolidateRun,
   dropObjects,
   findRun,
+  findRunToRead,
   folderOf,
   type RunTarget,
   refreshContainer,
@@ -28,7 +29,7 @@ import { claimIdleRun } from "./claim-idle.js";
  * ```
  */
 export async function updateContainer(target: RunTarget, which: WhichRun = {}): Promise<boolean> {
-  const storedRun = await findRun(folderOf(target), which);
+  const storedRun = await findRunToRead(folderOf(target), which);
   return refreshContainer(storedRun, claimIdleRun).catch((error: unknown) => {
     if (error instanceof RunDetachedError) return false;
     throw error;

@@ -3,6 +3,7 @@
 import { isAbsolute } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
+  currentRunParts,
   type DesiredState,
   type Evidence,
   type FileRecord,
@@ -76,7 +77,9 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   const named = new NamedFiles(map, { survey, observations, code });
   const needed = await named.inspectCallFiles(storedRun, calls);
   const settings = mapSettings(map, code.scripts);
-  const evidence = buildEvidence(request, { observations, earlierGaps, survey, named, settings });
+  const runParts = await currentRunParts(observations.entries());
+  const inspection = { observations, earlierGaps, survey, named, settings, runParts };
+  const evidence = buildEvidence(request, inspection);
   const revision = storedRun.run.revision ?? 0;
   const ended = {
     record,
@@ -121,17 +124,18 @@ function makeMover(cwd: string): (from: string) => Move | undefined {
 interface Inspection extends Pick<RunFiles, "survey" | "named" | "settings"> {
   readonly observations: Observations;
   readonly earlierGaps: ReadonlySet<number>;
+  readonly runParts: ReadonlyMap<string, string>;
 }
 
 function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence {
   const { map, storedRun, record, code, activeUntilMs } = request;
-  const { observations, earlierGaps, survey, named, settings } = inspection;
+  const { observations, earlierGaps, survey, named, settings, runParts } = inspection;
   const { run, paths } = storedRun;
   const { cwd } = map;
   const isIgnored = ignoreMatcher(map.options.ignore ?? run.ignore, cwd);
   const storedModules = runsStoredModules(map) ? new Map(record.watched?.sources) : undefined;
   const observedSinceMs = record.watched?.observedSinceMs ?? Infinity;
-  const today = lookAtToday({ survey, record, settings, storedModules });
+  const today = lookAtToday({ survey, record, settings, storedModules, runParts });
   let nearby: { readonly listing: Listing | undefined } | undefined;
   let namedPaths: ReadonlySet<string> | undefined;
   return {

@@ -19,6 +19,8 @@ interface TodaySources {
   readonly settings: MapSettings;
   /** The hashes of the stored modules, if calls run those and not the files. */
   readonly storedModules: ReadonlyMap<string, string> | undefined;
+  /** The states of what calls have read of other runs. */
+  readonly runParts: ReadonlyMap<string, string>;
 }
 
 /** Whether today's PATH led to the same program when a revision was planned, whatever its calls ran. */
@@ -35,11 +37,13 @@ export function isProgramAsPlanned(
   return isDirect && [path, dirname(path), dirname(dirname(path))].every(isOld);
 }
 
-export function lookAtToday({ survey, record, settings, storedModules }: TodaySources): Today {
+export function lookAtToday(sources: TodaySources): Today {
+  const { survey, record, settings, storedModules, runParts } = sources;
   const names = new Map<string, readonly string[]>();
   const values = new Map<string, string | undefined>();
   const readValue: Today["value"] = (kind, name) => {
     if (kind === "variable") return variableState(name);
+    if (kind === "result") return runParts.get(name);
     if (kind === "module") return storedModules?.get(name) ?? survey.hashOf(name) ?? "";
     if (kind === "interpreter" || kind === "search")
       return settings.entries.find((entry) => entry[0] === kind && entry[1] === name)?.[2];

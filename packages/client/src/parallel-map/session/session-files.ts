@@ -257,7 +257,7 @@ export class SessionFiles {
     if (!hadCalls || isOlderRun(storedRun.run)) return undefined;
     if (waits) await this.#largeFileHashing;
     const files = await this.#inspect(results, true);
-    const { survey, evidence, ofMap, unrecorded } = files;
+    const { evidence, ofMap, unrecorded } = files;
     // Skip hashing after Ctrl-C. The next plan hashes the files that are still unchanged.
     if (waits) await this.#hashObserved(files);
     // Ignore write errors, since a full disk is reported when a result cannot be written.

@@ -8,6 +8,7 @@ import {
   type ContainerFields,
   fieldsIn,
   findRun,
+  findRunToRead,
   folderOf,
   givenArguments,
   holdsNothing,
@@ -15,6 +16,7 @@ import {
   otherTaskId,
   ownerOf,
   plainEntries,
+  RunParts,
   RunState,
   type RunTarget,
   refersToFiles,
@@ -133,7 +135,8 @@ export async function describeRun(
   target: RunTarget,
   which: WhichRun = {},
 ): Promise<RunDescription> {
-  const state = await RunState.load(await findRun(folderOf(target), which));
+  const state = await RunState.load(await findRunToRead(folderOf(target), which));
+  await new RunParts(state).note("status");
   return describeCalls(state, await state.calls());
 }
 

@@ -3,7 +3,7 @@
 
 import { ArgumentError } from "@acme/protocol";
 import {
-  findRun,
+  findRunToRead,
   NoRunError,
   PythonValues,
   type StoredRun,
@@ -39,12 +39,18 @@ export class PythonReader {
    * @throws NoRunError
    */
   async version({ folder, name }: ResultsSelector): Promise<string> {
-    return versionToken(await findRun(folder, { name }));
+    return versionToken(await findRunToRead(folder, { name }));
   }
 
-  /** The number of calls. @throws NoRunError */
-  async count(which: ResultsSelector): Promise<number> {
-    return (await this.#open(which)).values.count;
+  /**
+   * The number of calls.
+   *
+   * @param atMost - a caller that needs no more calls than this does not depend on how many follow
+   * @throws NoRunError
+   */
+  async count(which: ResultsSelector, atMost = Infinity): Promise<number> {
+    const { count, parts } = (await this.#open(which)).values;
+    return count < atMost ? parts.noted("count", count) : atMost;
   }
 
   /**
@@ -77,6 +83,7 @@ export class PythonReader {
         `the run has ${pluralize(values.count, "call")}, and none at position ${position}`,
       );
     }
+    await values.parts.note(`position ${position}`);
     const { executes, recipe, pickle } = await values.at(position);
     const owner = which.trust ? undefined : (author ?? findOtherOwner([executes ?? []].flat()));
     if (owner !== undefined && executes !== undefined) {
@@ -103,7 +110,7 @@ export class PythonReader {
     const isSame =
       cachedRun?.storedRun.paths.folder === folder && cachedRun.storedRun.paths.name === name;
     if (isSame && cachedRun.stamp === cacheKey(cachedRun.storedRun)) return cachedRun;
-    const storedRun = await findRun(folder, { name });
+    const storedRun = await findRunToRead(folder, { name });
     const stamp = cacheKey(storedRun);
     const values = await PythonValues.load(storedRun);
     this.#cachedRun = { storedRun, stamp, values, author: findOtherAuthor(storedRun) };
