@@ -64,7 +64,17 @@ export function install(
 
 /** The packages of those environments that tests, soaks and benchmarks share. */
 const shared = {
-  python: ["dask", "distributed", "numpy", "pandas", "pyarrow", "matplotlib", "joblib", "xarray"],
+  python: [
+    "dask",
+    "distributed",
+    "numpy",
+    "pandas",
+    "pyarrow",
+    "matplotlib",
+    "joblib",
+    "xarray",
+    "omegaconf",
+  ],
   functions: ["numpy", "pandas", "joblib"],
   "loop-sample": ["cloudpickle", "ipykernel", "numpy", "scipy"],
   loop: [

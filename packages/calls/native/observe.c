@@ -19,6 +19,7 @@
 //   N     opened to read, tested or listed, not found
 //   T v   tested and found, following links            "f" for a regular file, "d" for a folder
 //   L v   listed
+//   Z v   measured by a tree walk
 //   P     expanded as a pattern                        the literal folder that was prefixed, if any
 //   K     read as a link                               the link's text
 //   J     resolved to another path                     that path

@@ -1,11 +1,16 @@
 // The part of observe.c that wraps the functions which test a path without opening it.
 
-// Tree walks test every entry like this. Their listings are recorded instead.
+// Tree walks test entries like this. Their listings are recorded instead, and the sizes of files:
+// a listing tells the types, so a walk that asks about a file wants more, as `du` does.
 static int is_in_walk(int folder, const char *path) { return folder != AT_FDCWD && path[0] != '/'; }
 
 // Records what a path leads to. `known` is its status, or NULL if the program has not got that.
 static void record_found(int folder, const char *path, const struct stat *known) {
-  if (!is_watched(path) || is_in_walk(folder, path)) return;
+  if (!is_watched(path)) return;
+  if (is_in_walk(folder, path)) {
+    if (known && S_ISREG(known->st_mode)) record_path('Z', known, folder, path, "");
+    return;
+  }
   int saved = errno;
   struct stat found;
   if (known == NULL || S_ISLNK(known->st_mode))

@@ -9,7 +9,7 @@ export {
   keyOf,
   type ValueKind,
 } from "./core/dependency.js";
-export { isFigure, isLog } from "./core/file-names.js";
+export { isFigure, isIncidental, isLog } from "./core/file-names.js";
 export {
   absentFile,
   type FileStamp,

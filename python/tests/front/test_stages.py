@@ -101,7 +101,7 @@ class OtherReads(InFolder):
         self.first(["0", "2", "3"])
         self.assertEqual(self.update(second), [0, 2, 3])
 
-    def test_a_run_that_was_missing_or_is_gone(self):
+    def test_a_run_that_was_missing(self):
         def read(at):
             try:
                 return open_run("first").results[at]
@@ -114,6 +114,13 @@ class OtherReads(InFolder):
         self.assertEqual(self.update(second), [-1])
         self.first(["1", "2"])
         self.assertEqual(self.update(second), [2])
+        os.rename("first", "old")
+        self.assertEqual(self.update(second), [-1])
+
+    def test_a_run_that_is_gone_is_a_doubt(self):
+        self.first(["1"])
+        second = self.stage(lambda at: open_run("first").results[at], [0])
+        second.compute()
         os.rename("first", "old")
         self.assertEqual(second.plan()["doubtful"][0]["reason"], "the run first is gone")
 

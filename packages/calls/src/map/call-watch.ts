@@ -18,6 +18,7 @@ import { type CallPathContext, type FilePattern, fillPatterns } from "../command
 import { StaleOutputError } from "../errors.js";
 import { type FileActivity, outputOf } from "../observe/file-activity.js";
 import { type NodeRecorder, nodeRecorder } from "../observe/node-records.js";
+import { ancestorsOf } from "../observe/path-uses.js";
 import { ProcessReads } from "../observe/process-reads.js";
 import type { CallFiles, CallRecords, ObservedFiles } from "../task-context.js";
 import { declaredOutputs, essentialOutputs, staleOutputsUsed } from "./call-outputs.js";
@@ -291,7 +292,7 @@ export class CallWatch implements CallFiles {
     const { activity, process } = attempt;
     if (activity !== undefined) process?.add(activity);
     const gaps = [...(process?.gaps ?? activity?.gaps ?? [])];
-    const own = activity?.used ?? [];
+    const own = activity === undefined ? [] : [...activity.used, ...this.#namedSizes(activity)];
     // A call that fails right after it has missed a file leaves no answer behind for later calls.
     const last = own.findLast(([kind]) => kind === "path" || kind === "file");
     const kept =
@@ -313,7 +314,9 @@ export class CallWatch implements CallFiles {
         : (process?.takeCommon(session) ?? (activity ? session.newCommonEntries(activity) : []));
     const lists = used.length + outputs.length === 0 ? {} : session.toLists(used, outputs.length);
     if (lists === undefined) gaps.push("a call used too many files");
+    const hasProgram = session.rules.command !== undefined || !!activity?.executed.size;
     this.#addLine(state, {
+      ...(hasProgram && own.some(([kind]) => kind === "path") && { ranPrograms: true }),
       ...(lists ?? { used: used.slice(0, session.rules.entriesPerCall) }),
       ...process?.takePersistent(session),
       outputs: lists === undefined ? outputs.slice(0, session.rules.entriesPerCall) : outputs,
@@ -321,6 +324,14 @@ export class CallWatch implements CallFiles {
       versions: state === "succeeded" ? (process?.versions.splice(0) ?? []) : [],
       ...{ common, gaps, stale: stale.map(({ path }) => path) },
     });
+  }
+
+  /** Measured sizes count only in the folders that the call names, since scripts run `du .` for their logs. */
+  #namedSizes({ measured }: FileActivity): Dependency[] {
+    const { cwd } = this.#session.rules;
+    const isNamed = (folder: string) =>
+      this.#call.paths.has(folder) && !`${cwd}/`.startsWith(`${folder}/`);
+    return measured.filter(([, path]) => ancestorsOf(path).some(isNamed));
   }
 
   /** Adds what the call's named paths show beyond its records. */

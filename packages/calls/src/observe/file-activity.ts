@@ -8,6 +8,7 @@ import {
   escapeGlob,
   expandGlob,
   type FileStamp,
+  isIncidental,
   type ObservationGap,
   type Output,
   parseRead,
@@ -37,6 +38,8 @@ export interface FileActivity {
   readonly used: Dependency[];
   /** The user's libraries and modules, which stay in the process. */
   readonly loaded: Dependency[];
+  /** The sizes of the files that tree walks have measured, and that the call has not read or written. */
+  readonly measured: readonly Dependency[];
   readonly outputs: Output[];
   /** The outputs that the call has also tested or read. */
   readonly lookedAt: ReadonlySet<string>;
@@ -100,6 +103,7 @@ class Reducer {
   /** The folders that Python has listed for something other than a glob, and whether it may ask for sizes. */
   readonly #listedDirectly = new Map<string, boolean>();
   readonly #patterns = new Set<string>();
+  readonly #measured = new Map<string, number>();
   readonly #links = new Map<string, string>();
   /** The first state of each part of another run that was read. */
   readonly #runReads = new Map<string, string>();
@@ -137,6 +141,7 @@ class Reducer {
       activity.used.push(entry);
     return {
       ...activity,
+      measured: this.#measuredEntries(),
       openedForUpdate: this.#uses.openedForUpdate,
       variables: this.#variables,
       software: this.#software,
@@ -169,6 +174,7 @@ class Reducer {
       this.#listedDirectly.set(path, otherPath === "stat" || !!this.#listedDirectly.get(path));
     else if (kind === "K") this.#links.set(path, this.#links.get(path) ?? otherPath);
     else if (kind === "O") this.#runReads.set(path, this.#runReads.get(path) ?? otherPath);
+    else if (kind === "Z") this.#measured.set(path, this.#measured.get(path) ?? stats?.size ?? 0);
     else if (kind === "J") this.#addResolved(record.path, otherPath);
     else if (kind === "I")
       this.#addSoftware(
@@ -294,6 +300,14 @@ class Reducer {
         entries.push(["listing", folder, namesIn(folder)]);
     }
     return entries;
+  }
+
+  #measuredEntries(): Dependency[] {
+    return [...this.#measured].flatMap(([path, bytes]): Dependency[] => {
+      const { read, written } = this.#uses.byPath.get(path) ?? {};
+      const isOnlyMeasured = (read ?? written) === undefined && !isIncidental(path);
+      return isOnlyMeasured && this.#counts(path) ? [["size", path, `${bytes}`]] : [];
+    });
   }
 
   /** A run that the call has computed itself is no input, and neither is the call's own run. */

@@ -106,7 +106,7 @@ describe("a test of a path", () => {
 });
 
 it.each([
-  ["fstatat-in-walk a.txt absent", ["N ~/data/absent"]],
+  ["fstatat-in-walk a.txt absent", ["Z ~/data/a.txt", "N ~/data/absent"]],
   ["opendir data absent log", ["L ~/data", "N ~/absent", "T ~/log f"]],
   ["scandir data absent log", ["L ~/data", "N ~/absent", "T ~/log f"]],
   ["fdopendir current", ["L ~/data"]],

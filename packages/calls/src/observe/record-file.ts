@@ -18,6 +18,7 @@ type RecordKind =
   | "L"
   | "S"
   | "Y"
+  | "Z"
   | "W"
   | "A"
   | "D"
@@ -48,7 +49,7 @@ export const gapRecord = (reason: string, program = ""): string => `G ${reason}\
 /** Skips what is not a whole record, as after a write to a full disk. */
 export function* parseRecords(text: string): Generator<FileRecord> {
   const recordPattern =
-    /(?:([RUXCTLSY])((?: \d+){7})|([WADMFNPQKJVIO])|G ([a-z]+))\0([^\0]*)\0([^\0]*)\0/g;
+    /(?:([RUXCTLSYZ])((?: \d+){7})|([WADMFNPQKJVIO])|G ([a-z]+))\0([^\0]*)\0([^\0]*)\0/g;
   for (const [
     ,
     readKind,

@@ -22,6 +22,8 @@ export interface CallFacts {
   readonly groups: readonly FileGroup[];
   /** The files that it has read, and the folders that hold them, with a final slash. */
   reads(): ReadonlySet<string>;
+  /** Whether it may have asked for a file's size unseen, and has read no file below the folder. */
+  mayGoBySize(path: string, folder: string): boolean;
 }
 
 export interface RunFacts {
@@ -182,15 +184,14 @@ export function namedChange(
   if (entryKind === "contents") return contentsChange(difference, group, call, run);
   if (kind === "needed") return fileChange("outdated", difference, run);
   if (run.outputs.get(path) !== undefined) return undefined;
-  const isListed = kind === "folder" || kind === "glob";
   if (call.isFullyObserved) {
     const isOfOthers = isCommon && run.opened.has(path);
     if (isOfOthers || kind === "mentioned" || kind === "glob") return undefined;
-    // A program that reads nothing in its folder, such as `du`, goes by the sizes, which are not observed.
+    // `stat -c %s` looks like `test -f`. In a folder that a program was given for nothing else, sizes count.
     const isResized = (before[2] as FileStamp).bytes !== (now[2] as FileStamp).bytes;
-    const readsThere = () => call.reads().has(group.listing?.slice(0, -1) ?? "");
-    if (isListed && (!isResized || run.opened.has(path) || isIncidental(path) || readsThere()))
-      return undefined;
+    const countsBySize = () =>
+      isResized && !isIncidental(path) && call.mayGoBySize(path, folderOf(group.listing ?? ""));
+    if (kind === "folder" && !countsBySize()) return undefined;
   } else if (kind === "folder" && (isLog(path) || isNote(path))) return undefined;
   return fileChange("outdated", difference, run);
 }

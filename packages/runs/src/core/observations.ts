@@ -27,6 +27,7 @@ export interface Attempt {
   readonly persistent: readonly Dependency[];
   readonly persistentCount: number;
   readonly outputs: readonly Output[];
+  readonly ranPrograms: boolean;
   readonly gaps: readonly ObservationGap[];
   readonly stale: readonly string[];
 }
@@ -96,6 +97,7 @@ export class Observations {
       persistent: persistent.length === 0 ? none : persistent,
       persistentCount: persistent.length,
       outputs,
+      ranPrograms: line.ranPrograms === true,
       gaps: line.gaps ?? none,
       stale: line.stale ?? none,
     };

@@ -56,6 +56,8 @@ export interface AttemptLine extends CallRef {
   /** Versions that only the report shows, as in `Python 3.12.1`. */
   readonly versions?: readonly string[];
   readonly outputs?: readonly Output[];
+  /** Set if it has tested paths and run a program, whose questions about sizes look like such tests. */
+  readonly ranPrograms?: true;
   readonly gaps?: readonly ObservationGap[];
   /** The outdated outputs of earlier attempts because of which this one has failed. */
   readonly stale?: readonly string[];

@@ -189,6 +189,7 @@ export class Verdicts {
       groups,
       isFullyObserved: !hasGaps && !isEarlier,
       reads: () => (reads ??= this.#readsOf(attempts)),
+      mayGoBySize: (path, folder) => this.#mayGoBySize(attempts, { path, folder, isEarlier }),
       hasOwnVersion: (path) =>
         inquiry.reads().has(path) ||
         attempts.some(({ used }) =>
@@ -389,6 +390,18 @@ export class Verdicts {
         paths.add(`${folder}/`);
     }
     return paths;
+  }
+
+  /** An earlier release saw no tests, so its calls may have asked about any file that none of them read. */
+  #mayGoBySize(
+    attempts: readonly Attempt[],
+    { path, folder, isEarlier }: { path: string; folder: string; isEarlier: boolean },
+  ): boolean {
+    if (isEarlier ? this.#run.opened.has(path) : !attempts.some((one) => one.ranPrograms))
+      return false;
+    const entries = this.#entriesOf(attempts);
+    if (entries.some((one) => isRead(one) && one[1].startsWith(`${folder}/`))) return false;
+    return isEarlier || entries.some(([kind, name]) => kind === "path" && name === path);
   }
 
   #isAllGone(attempts: readonly Attempt[], { groups }: Inquiry): boolean {
