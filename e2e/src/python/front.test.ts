@@ -17,6 +17,10 @@ it("gives each call a copy of the notebook's state", { timeout: 300_000 }, (cont
   expectFrontTests(pythonFor(context), "test_language", "test_surroundings", "test_table"),
 );
 
+it("counts the values of read results and of configs", { timeout: 300_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_stages.ReadResults", "test_configs.Values"),
+);
+
 it("arranges results by their inputs", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_xarray.Quick"),
 );
