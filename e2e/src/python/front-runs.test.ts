@@ -10,6 +10,10 @@ it("resumes and updates, also from the shell", { timeout }, (context) =>
   expectFrontTests(pythonFor(context), "test_runs"),
 );
 
+it("follows what calls read of other runs, and the values of configs", { timeout }, (context) =>
+  expectFrontTests(pythonFor(context), "test_stages.OtherReads", "test_configs.Runs"),
+);
+
 it("shows inputs, results and failed calls as they were", { timeout }, (context) =>
   expectFrontTests(pythonFor(context), "test_table"),
 );

@@ -33,8 +33,10 @@ export {
   absentFile,
   type FileStamp,
   type FileVersion,
+  hasHash,
   hasSameContent,
   hasSameSizeAndTime,
+  isAbsent,
 } from "./core/file-versions.js";
 export { isGrownReason } from "./core/grown-lists.js";
 export {
@@ -60,6 +62,7 @@ export type {
   ResultInfo as ResultFacts,
 } from "./core/plan-types.js";
 export { computedUnder } from "./core/restorable.js";
+export { parseRead } from "./core/run-reads.js";
 export { closeSnapshot, type Listing, snapshotBefore, snapshotOf } from "./core/snapshots.js";
 export {
   NoResultError,
@@ -75,6 +78,7 @@ export {
 } from "./errors.js";
 export { filesInFolder, stampFrom, stampOf, statOf, visibleNames } from "./files/file-stamp.js";
 export { frameParts, readFrames, writeFrames } from "./files/frame-files.js";
+export { listenToReads } from "./files/read-listener.js";
 export {
   describeResult,
   holdsNothing,
@@ -222,6 +226,7 @@ export { type RunResults, readResults } from "./table/read-results.js";
 export { readSerialized } from "./table/read-serialized.js";
 export { isResultsTable, type TableFormat, unescaped } from "./table/results-table.js";
 export type { MapFields, ResultRow, TypedMap } from "./table/row-types.js";
+export { currentRunParts, findRunToRead, RunParts } from "./table/run-parts.js";
 export type { RowSelection } from "./table/select-rows.js";
 export { acceptPlan } from "./upkeep/accept-plan.js";
 export { dropCopied } from "./upkeep/drop-copied.js";

@@ -8,8 +8,10 @@ import {
   escapeGlob,
   expandGlob,
   type FileStamp,
+  isIncidental,
   type ObservationGap,
   type Output,
+  parseRead,
   stampFrom,
   stampOf,
   statOf,
@@ -36,6 +38,8 @@ export interface FileActivity {
   readonly used: Dependency[];
   /** The user's libraries and modules, which stay in the process. */
   readonly loaded: Dependency[];
+  /** The sizes of the files that tree walks have measured, and that the call has not read or written. */
+  readonly measured: readonly Dependency[];
   readonly outputs: Output[];
   /** The outputs that the call has also tested or read. */
   readonly lookedAt: ReadonlySet<string>;
@@ -99,7 +103,10 @@ class Reducer {
   /** The folders that Python has listed for something other than a glob, and whether it may ask for sizes. */
   readonly #listedDirectly = new Map<string, boolean>();
   readonly #patterns = new Set<string>();
+  readonly #measured = new Map<string, number>();
   readonly #links = new Map<string, string>();
+  /** The first state of each part of another run that was read. */
+  readonly #runReads = new Map<string, string>();
 
   constructor(rules: ActivityRules) {
     this.#rules = rules;
@@ -130,10 +137,11 @@ class Reducer {
       if (use.isLookedAt) activity.lookedAt.add(path);
       if (use.read !== undefined) activity.used.push(["updated", path, output[2] ?? absentFile]);
     }
-    for (const entry of [...this.#listingEntries(), ...this.#linkEntries()])
+    for (const entry of [...this.#listingEntries(), ...this.#linkEntries(), ...this.#runEntries()])
       activity.used.push(entry);
     return {
       ...activity,
+      measured: this.#measuredEntries(),
       openedForUpdate: this.#uses.openedForUpdate,
       variables: this.#variables,
       software: this.#software,
@@ -165,6 +173,8 @@ class Reducer {
     else if (kind === "Q")
       this.#listedDirectly.set(path, otherPath === "stat" || !!this.#listedDirectly.get(path));
     else if (kind === "K") this.#links.set(path, this.#links.get(path) ?? otherPath);
+    else if (kind === "O") this.#runReads.set(path, this.#runReads.get(path) ?? otherPath);
+    else if (kind === "Z") this.#measured.set(path, this.#measured.get(path) ?? stats?.size ?? 0);
     else if (kind === "J") this.#addResolved(record.path, otherPath);
     else if (kind === "I")
       this.#addSoftware(
@@ -290,6 +300,24 @@ class Reducer {
         entries.push(["listing", folder, namesIn(folder)]);
     }
     return entries;
+  }
+
+  #measuredEntries(): Dependency[] {
+    return [...this.#measured].flatMap(([path, bytes]): Dependency[] => {
+      const { read, written } = this.#uses.byPath.get(path) ?? {};
+      const isOnlyMeasured = (read ?? written) === undefined && !isIncidental(path);
+      return isOnlyMeasured && this.#counts(path) ? [["size", path, `${bytes}`]] : [];
+    });
+  }
+
+  /** A run that the call has computed itself is no input, and neither is the call's own run. */
+  #runEntries(): Dependency[] {
+    return [...this.#runReads].flatMap(([text, state]): Dependency[] => {
+      const { folder, name } = parseRead(text);
+      const container = `${folder}/${name}.h5`;
+      const isInput = this.#counts(container) && !this.#isOwn(container) && !this.#isOwn(folder);
+      return isInput ? [["result", text, state]] : [];
+    });
   }
 
   #linkEntries(): Dependency[] {

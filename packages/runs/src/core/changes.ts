@@ -5,6 +5,7 @@ import type { Difference } from "./difference.js";
 import { folderOf, isIncidental, isLog, isNote, nameOf, typeOf } from "./file-names.js";
 import { type FileStamp, isAbsent } from "./file-versions.js";
 import type { RunOutputs } from "./run-outputs.js";
+import { describeRead, noRun, parseRead } from "./run-reads.js";
 import type { ShadowFinder } from "./search-paths.js";
 
 export interface Change {
@@ -21,6 +22,8 @@ export interface CallFacts {
   readonly groups: readonly FileGroup[];
   /** The files that it has read, and the folders that hold them, with a final slash. */
   reads(): ReadonlySet<string>;
+  /** Whether it may have asked for a file's size unseen, and has read no file below the folder. */
+  mayGoBySize(path: string, folder: string): boolean;
 }
 
 export interface RunFacts {
@@ -45,7 +48,7 @@ export function observedChange(
   if (kind === "glob") return namesChange("outdated", unseenNames(difference, call), run);
   const path = run.shown(name);
   const isLoss = isAbsent(now[2] as FileStamp);
-  if (kind === "output" || kind === "declared") {
+  if ((kind === "output" || kind === "declared") && !difference.isUnsure) {
     const verdict = kind === "output" ? "doubtful" : "outdated";
     return { verdict, reason: `${path} ${isLoss ? "is missing" : "was overwritten"}` };
   }
@@ -56,9 +59,11 @@ export function observedChange(
 
 export function fileChange(
   verdict: Change["verdict"],
-  { before, now }: Difference,
+  { before, now, isUnsure }: Difference,
   { shown }: RunFacts,
 ): Change {
+  if (isUnsure)
+    return { verdict: "doubtful", reason: `${shown(before[1])} was touched, and may have changed` };
   const [wasAbsent, isLoss] = [before, now].map((one) => isFileDependency(one) && isAbsent(one[2]));
   const event = isLoss ? "was deleted" : wasAbsent ? "is new" : "changed";
   return { verdict, reason: `${shown(before[1])} ${event}`, isLoss: isLoss === true };
@@ -73,6 +78,11 @@ function valueChange(
   const doubt = (reason: string): Change => ({ verdict: "doubtful", reason });
   if (kind === "interpreter") return doubt(`the interpreter was ${oldState}, and is ${newState}`);
   if (kind === "program") return doubt(`${name} was ${oldState}, and is ${newState}`);
+  if (kind === "result") {
+    if (newState === noRun) return doubt(`the run ${shown(parseRead(name).folder)} is gone`);
+    const event = oldState === noRun ? "is new" : "changed";
+    return { verdict: "outdated", reason: `${describeRead(name, shown)} ${event}` };
+  }
   if (kind === "search") {
     const loaded = shadowed(`${oldState}`, `${newState}`);
     return loaded === undefined ? undefined : doubt(`${name} now leads to another ${loaded}`);
@@ -174,15 +184,14 @@ export function namedChange(
   if (entryKind === "contents") return contentsChange(difference, group, call, run);
   if (kind === "needed") return fileChange("outdated", difference, run);
   if (run.outputs.get(path) !== undefined) return undefined;
-  const isListed = kind === "folder" || kind === "glob";
   if (call.isFullyObserved) {
     const isOfOthers = isCommon && run.opened.has(path);
     if (isOfOthers || kind === "mentioned" || kind === "glob") return undefined;
-    // A program that reads nothing in its folder, such as `du`, goes by the sizes, which are not observed.
+    // `stat -c %s` looks like `test -f`. In a folder that a program was given for nothing else, sizes count.
     const isResized = (before[2] as FileStamp).bytes !== (now[2] as FileStamp).bytes;
-    const readsThere = () => call.reads().has(group.listing?.slice(0, -1) ?? "");
-    if (isListed && (!isResized || run.opened.has(path) || isIncidental(path) || readsThere()))
-      return undefined;
+    const countsBySize = () =>
+      isResized && !isIncidental(path) && call.mayGoBySize(path, folderOf(group.listing ?? ""));
+    if (kind === "folder" && !countsBySize()) return undefined;
   } else if (kind === "folder" && (isLog(path) || isNote(path))) return undefined;
   return fileChange("outdated", difference, run);
 }

@@ -3,11 +3,13 @@
 import { isAbsolute } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
+  currentRunParts,
   type DesiredState,
   type Evidence,
   type FileRecord,
   FileSurvey,
   type HashFiles,
+  isAbsent,
   isFileDependency,
   type Listing,
   lastEarlierRevision,
@@ -77,7 +79,9 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   const named = new NamedFiles(map, { survey, observations, code });
   const needed = await named.inspectCallFiles(storedRun, calls);
   const settings = mapSettings(map, code.scripts);
-  const evidence = buildEvidence(request, { observations, earlierGaps, survey, named, settings });
+  const runParts = await currentRunParts(observations.entries());
+  const inspection = { observations, earlierGaps, survey, named, settings, runParts };
+  const evidence = buildEvidence(request, inspection);
   const revision = storedRun.run.revision ?? 0;
   const ended = {
     record,
@@ -122,17 +126,18 @@ function makeMover(cwd: string): (from: string) => Move | undefined {
 interface Inspection extends Pick<RunFiles, "survey" | "named" | "settings"> {
   readonly observations: Observations;
   readonly earlierGaps: ReadonlySet<number>;
+  readonly runParts: ReadonlyMap<string, string>;
 }
 
 function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence {
   const { map, storedRun, record, code, activeUntilMs } = request;
-  const { observations, earlierGaps, survey, named, settings } = inspection;
+  const { observations, earlierGaps, survey, named, settings, runParts } = inspection;
   const { run, paths } = storedRun;
   const { cwd } = map;
   const isIgnored = ignoreMatcher(map.options.ignore ?? run.ignore, cwd);
   const storedModules = runsStoredModules(map) ? new Map(record.watched?.sources) : undefined;
   const observedSinceMs = record.watched?.observedSinceMs ?? Infinity;
-  const today = lookAtToday({ survey, record, settings, storedModules });
+  const today = lookAtToday({ survey, record, settings, storedModules, runParts });
   let nearby: { readonly listing: Listing | undefined } | undefined;
   let namedPaths: ReadonlySet<string> | undefined;
   return {
@@ -190,7 +195,10 @@ async function lookAtObserved(
     }
   }
   for (const [path, { stamp }] of observations.outputs) {
-    if (stamp !== undefined && survey.present.has(path)) table.withHash(path, stamp);
+    if (stamp === undefined || isAbsent(stamp)) continue;
+    survey.lookAt(path);
+    table.withHash(path, stamp);
+    if (++count % rerunLimits.filesPerTurn === 0) await nextTurn();
   }
   table.knowsUses = true;
 }
