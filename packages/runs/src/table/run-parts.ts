@@ -96,7 +96,7 @@ export class RunParts {
   }
 
   async #ofResult(at: number, known: Iterable<string>): Promise<string> {
-    const [call] = await this.#state.callsAt([at], { blocking: true });
+    const [call] = await this.#state.callsAt([at]);
     if (call?.result === undefined) return noResult;
     const { revision, endedMs, written } = call.result;
     const mark = hashJson([this.#state.storedRun.run.runId, revision, endedMs, written.crc32]);
