@@ -62,6 +62,21 @@ const cases: CodeCase[] = [
     ],
   },
   {
+    name: "eval in a function that is named, but never run",
+    files: {
+      "study.py": study(
+        'import models\ndef pick(s): return eval("models.fit_" + s)()',
+        'pick(s) if s == "b" else 0',
+      ),
+      "models.py": models,
+    },
+    harmless: [["models.py", "return 1", "return 3"]],
+    harmful: [
+      ["study.py", '== "b"', '== "a"'],
+      ["models.py", "return 3", "return 4"],
+    ],
+  },
+  {
     name: "a function that is compiled, but never run",
     files: {
       "study.py": study(`import tool\n${models}`, "tool.compiled(fit_a)"),

@@ -27,6 +27,8 @@ export interface CodePart {
   /** The modules whose names it goes through, or takes in with `*`. */
   readonly listed?: readonly ModuleName[];
   readonly stars?: readonly ModuleName[];
+  /** Whether only its body goes through them. What a compiler such as Numba runs in its place cannot. */
+  readonly listsWhenRun?: boolean;
   /** The modules in which it looks up computed names, and regular expressions for those. */
   readonly lookups?: readonly (readonly [module: ModuleName, pattern: string])[];
   /** Whether it may get hold of any module, as `import_module` does. */

@@ -119,6 +119,11 @@ class Module:
         }
         if isinstance(node, (*FUNCTIONS, ast.ClassDef)):
             part.update(name=node.name, isPlain=_is_plain(node))
+        if isinstance(node, FUNCTIONS):
+            heading = _References(self)
+            for one in (*node.decorator_list, node.args, *filter(None, [node.returns])):
+                heading.visit(one)
+            part.update(listsWhenRun=not heading.fields()["listed"])
         return {key: value for key, value in part.items() if value or key == "code"}
 
 

@@ -113,7 +113,8 @@ class Reach {
     for (const one of part.names ?? []) this.#names.add(one);
     for (const one of part.passed ?? []) this.#passed.add(one);
     for (const aspect of part.reads ?? []) this.#reads.add(aspect);
-    for (const target of part.listed ?? []) this.#list(module, target);
+    const isIdle = part.listsWhenRun && module && !this.#wasUsed(module, "ran", name);
+    for (const target of isIdle ? [] : (part.listed ?? [])) this.#list(module, target);
     if (module && this.#isRead(module, part, "types"))
       for (const one of part.typeNames ?? []) this.#names.add(one);
     // A link or a `package.json` may lead to a file of another name.
