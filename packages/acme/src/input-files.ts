@@ -1,11 +1,12 @@
 // File access for the inputs of `acme map`: expands `--files` patterns and reads files that list values.
 // map-inputs.ts parses their content.
 
-import { existsSync, statSync } from "node:fs";
-import { isAbsolute } from "node:path";
+import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from "node:fs";
+import { isAbsolute, join } from "node:path";
 import { tinyglobby } from "@acme/client";
 import { homeFolder, readTextFile } from "@acme/config";
 import { isAcmeError } from "@acme/protocol";
+import { orElse } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";
 import { commandLimits } from "./limits.js";
 
@@ -13,16 +14,35 @@ import { commandLimits } from "./limits.js";
  * Returns the files and folders that match the patterns, sorted and without duplicates. An existing path is
  * taken literally even if it contains wildcards, because the shell may have expanded it already.
  *
- * @throws MapUsageError for a pattern that matches nothing
+ * @throws MapUsageError for a pattern that matches nothing, or a link without a target
  */
 export function matchFiles(patterns: readonly string[]): string[] {
   const names = patterns.flatMap((pattern) => {
-    if (existsSync(pattern)) return pattern;
+    if (existsSync(pattern) || isBrokenLink(pattern)) return pattern;
     const matches = glob(pattern.replace(/^~(?=\/)/, homeFolder()));
     if (matches.length > 0) return matches;
     throw new MapUsageError(`--files ${pattern} matches no file in ${process.cwd()}`);
   });
-  return [...new Set(names)].sort();
+  const sorted = [...new Set(names)].sort();
+  const [link, ...others] = sorted.filter(isBrokenLink);
+  if (link === undefined) return sorted;
+  const more = others.length === 0 ? "" : `; so are ${others.length} more`;
+  throw new MapUsageError(
+    `--files: ${link} is a link without a target (${readlinkSync(link)})${more}. Fetch or restore the ` +
+      "file, as with `datalad get`, or give a pattern that leaves it out",
+  );
+}
+
+const isBrokenLink = (path: string): boolean =>
+  !existsSync(path) && orElse(() => lstatSync(path).isSymbolicLink(), false);
+
+/** tinyglobby would skip a link without a target, which a shell lists. */
+function entriesWithBrokenLinks(folder: string) {
+  return readdirSync(folder, { withFileTypes: true }).map((entry) =>
+    entry.isSymbolicLink() && !existsSync(join(folder, entry.name))
+      ? Object.assign(entry, { isFile: () => true, isSymbolicLink: () => false })
+      : entry,
+  );
 }
 
 export const matchesFile = (pattern: string): boolean =>
@@ -31,7 +51,8 @@ export const matchesFile = (pattern: string): boolean =>
 function glob(pattern: string): string[] {
   const onlyDirectories = pattern.endsWith("/");
   const globOptions = { absolute: isAbsolute(pattern), onlyFiles: false, expandDirectories: false };
-  const names = tinyglobby().globSync(pattern, { ...globOptions, onlyDirectories });
+  const fs = { readdirSync: entriesWithBrokenLinks as unknown as typeof readdirSync };
+  const names = tinyglobby().globSync(pattern, { ...globOptions, onlyDirectories, fs });
   // Spell the paths as a shell would, so that quoting a pattern does not change the inputs.
   const prefix = pattern.startsWith("./") ? "./" : "";
   return names.map((name) => prefix + (onlyDirectories ? name : name.replace(/\/$/, "")));

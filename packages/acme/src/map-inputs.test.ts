@@ -1,9 +1,10 @@
 // Parsing the arguments of `acme map` into inputs, shapes and command lines, and which are refused.
-import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { Each, Shared } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
+import { matchFiles } from "./input-files.js";
 import { readInputs } from "./map-inputs.js";
 import { parseShape, splitWords } from "./map-words.js";
 
@@ -288,4 +289,14 @@ it("refuses a list file that is too large without reading it", () => {
   const file = fileWith("huge.txt", "");
   truncateSync(file, 2 ** 30);
   expect(() => list(`@${file}`)).toThrow("larger than the 256 MiB");
+});
+
+it("refuses a link without a target among the files, whoever expands the pattern", () => {
+  const first = fileWith("s01.txt", "1");
+  const inFolder = (name: string) => join(dirname(first), name);
+  symlinkSync(first, inFolder("s02.txt"));
+  symlinkSync("gone", inFolder("s03.nii"));
+  expect(matchFiles([inFolder("*.txt")])).toEqual([first, inFolder("s02.txt")]);
+  for (const patterns of [[inFolder("s*")], [first, inFolder("s03.nii")]])
+    expect(() => matchFiles(patterns)).toThrow("s03.nii is a link without a target (gone)");
 });

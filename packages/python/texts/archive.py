@@ -137,9 +137,11 @@ class Archive:
         linked = linked_entry({k: one for k, one in references.items() if k not in values})
         if linked in self.entries.names:
             values.update(_Layer(self.entries, linked, layers).value)
+        # Archives of 0.5.0 do not have the order of the keywords.
+        names = [name for name in shared.value.get("order", references) if name in references]
         return function, {
-            name: values[name] if name in values else self._value(reference, layers)
-            for name, reference in references.items()
+            name: values[name] if name in values else self._value(references[name], layers)
+            for name in names
         }
 
     def _value(self, reference: str, layers: Sequence[_Layer]) -> Any:

@@ -11,7 +11,7 @@ from typing import Any
 from . import pickler
 
 #: The columns that are not arguments. No parameter can have such a name.
-FUNCTION, CALLBACKS = "(function)", "(callbacks)"
+FUNCTION, CALLBACKS, ORDER = "(function)", "(callbacks)", "(order of keywords)"
 #: These two do not identify a call. The first has the wrapper of scikit-learn and the backend for
 #: nested calls, and the second the arguments that only say how far a search has come.
 CONTEXT, BOOKKEEPING = "(context)", "(bookkeeping)"
@@ -45,6 +45,7 @@ class JoblibCall:
         given.pop(CALLBACKS, None)
         given.update(given.pop(BOOKKEEPING, {}))
         args = [given.pop(name) for name in self.positional if name in given]
+        given = {name: given[name] for name in given.pop(ORDER, given)}
         if wrapper is not None:
             kind, state = wrapper
             function = kind(function)

@@ -12,7 +12,12 @@ import {
 } from "@acme/config";
 import { shortenMiddle } from "@acme/runtime/text";
 import { tableLimits } from "./limits.js";
-import { looksLikeNumber, toDecimalPoint, withoutGrouping } from "./number-spellings.js";
+import {
+  looksLikeNumber,
+  toDecimalPoint,
+  withoutCommaGroups,
+  withoutGrouping,
+} from "./number-spellings.js";
 import { type Line, TableError, type TableFile } from "./table-cells.js";
 import { endsWithTotal } from "./total-row.js";
 
@@ -59,7 +64,7 @@ const hasDecimalComma = (cells: readonly string[], { hasCommas }: TableReader): 
 
 /** Normalizes cells to decimal points without thousands separators. Returns undefined unless all are numbers. */
 function numberCells(column: ColumnRef, reader: TableReader): string[] | undefined {
-  let cells = rawCells(column, reader);
+  let cells = withoutCommaGroups(rawCells(column, reader));
   if (hasDecimalComma(cells, reader)) cells = cells.map(toDecimalPoint);
   // Without a decimal comma, `123 456` with an ordinary space could be a phone number, so it is not
   // converted.
@@ -75,7 +80,8 @@ function numberCells(column: ColumnRef, reader: TableReader): string[] | undefin
 function normalizedCells(type: ValueType, column: ColumnRef, reader: TableReader): string[] {
   const rawTexts = rawCells(column, reader);
   if (type === "text" || type === "boolean") return rawTexts;
-  return rawTexts.map(hasDecimalComma(rawTexts, reader) ? toDecimalPoint : withoutGrouping);
+  const cells = withoutCommaGroups(rawTexts);
+  return cells.map(hasDecimalComma(cells, reader) ? toDecimalPoint : withoutGrouping);
 }
 
 const fitsType = (type: ValueType, column: ColumnRef, reader: TableReader): boolean =>

@@ -17,6 +17,14 @@ export function toDecimalPoint(cell: string): string {
     : stripped;
 }
 
+const commaGroups = /^[+-]?[1-9]\d{0,2}(?:,\d{3})+(\.\d+)?$/;
+
+/** Converts `1,080.5` to `1080.5`. A `1,080` alone could be a fraction or a list, so some cell must have both marks. */
+export function withoutCommaGroups(cells: string[]): string[] {
+  if (!cells.some((cell) => commaGroups.exec(cell)?.[1])) return cells;
+  return cells.map((cell) => (commaGroups.test(cell) ? cell.replaceAll(",", "") : cell));
+}
+
 /** Also matches Indian grouping, as in `12,34,567`. */
 const digits = String.raw`(?:\d*|[1-9]\d{0,2}(?:[\s'’.,]\d{2})*(?:[\s'’.,]\d{3})+)(?:[.,]\d+)?`;
 const sign = String.raw`[-+\u2212\u2013]?`;

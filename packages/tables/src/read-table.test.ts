@@ -175,21 +175,21 @@ it.each([" ", "\u00a0", "\u202f", "'", "’"])("reads thousands separated by %j"
   expect(stated).toEqual([{ id: "a", score: 1250.5 }]);
 });
 
-it.each([
-  "1 250",
-  "1,250.50",
-  "1.250,5",
-  "12,34,567",
-  "12 %",
-  "$5.00",
-  "5,00 €",
-  "(3.5)",
-  "\u22125",
-])("warns of a column that stays text because its numbers are written as %s", (cell) => {
-  expect(read(`id\tv\na\t${cell}\nb\t${cell}\n`).warnings).toEqual([
-    expect.stringContaining(`v stays text, though most of it is numbers: line 2 says "${cell}"`),
-  ]);
+it("reads commas between thousands where a decimal point shows what they are", () => {
+  const table = 'id,w\na,"1,080.5"\nb,950\nc,"-2,000"\n';
+  expect(rows(table).map(({ w }) => w)).toEqual([1080.5, 950, -2000]);
+  expect(rows(table, { texts: true }).map(({ w }) => w)).toEqual(["1080.5", "950", "-2000"]);
+  expect(rows(table, { types: { w: "text" } })[0]).toEqual({ id: "a", w: "1,080.5" });
 });
+
+it.each(["1 250", "1,250", "1.250,5", "12,34,567", "12 %", "$5.00", "5,00 €", "(3.5)", "\u22125"])(
+  "warns of a column that stays text because its numbers are written as %s",
+  (cell) => {
+    expect(read(`id\tv\na\t${cell}\nb\t${cell}\n`).warnings).toEqual([
+      expect.stringContaining(`v stays text, though most of it is numbers: line 2 says "${cell}"`),
+    ]);
+  },
+);
 
 it("names the word among numbers with decimal commas, and takes no date or address for a number", () => {
   expect(read("id;v\na;0,5\nb;1,5\nc;ca. 2\n").warnings).toEqual([

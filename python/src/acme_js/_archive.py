@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import contextlib
+import hashlib
 import importlib
 import io
 import json
@@ -49,6 +50,7 @@ class Archive:
         self._syncs = syncs
         self._files = {f"{uuid.uuid4().hex}.zip": None}
         self._names: set[str] = set()
+        self._numbers: dict[str, dict[bytes, int]] = {}
 
     def write(
         self,
@@ -73,9 +75,9 @@ class Archive:
             self._zipped = zipped
             process = _Layer(self, initializer)
             whole = {"function": function, "arguments": arguments, "classes": classes}
-            shared = _Layer(self, whole, [process])
-            self._add("process", process)
-            self._add("shared", shared)
+            shared = _Layer(self, {**whole, "order": list(columns)}, [process])
+            self._add("process", self._data_of(process))
+            self._add("shared", self._data_of(shared))
             self._add_values(own, references, [process, shared])
             for library, values in settings.items():
                 zipped.writestr(f"settings of {library}", pickler.dumps(values))
@@ -89,11 +91,17 @@ class Archive:
     def _add_values(
         self, columns: dict[str, list[Any]], references: dict[str, list[str]], above: list[_Layer]
     ) -> None:
-        """Adds an entry per value. A call's arguments that share objects go in one entry."""
+        """Adds an entry per value. A call's arguments that share objects go in one entry.
+
+        Values with one fingerprint may still differ, as in which arrays they share. Their
+        references then get a suffix, which says where they are stored but identifies no call.
+        """
         names = [name for name in columns if any(one[0] == "#" for one in references[name])]
         objects: dict[int, dict[int, Any]] = {}
+        stored: dict[tuple[str, int], str] = {}
         for at in range(len(columns[names[0]]) if names else 0):
             row = {k: references[k][at] for k in names if references[k][at][0] == "#"}
+            row = {name: one.partition("/")[0] for name, one in row.items()}
             values = {name: columns[name][at] for name in row}
             layers = {}
             for name, value in values.items():
@@ -106,17 +114,35 @@ class Archive:
                 for name, value in values.items()
                 if any(not owned[name].isdisjoint(owned[other]) for other in row if other != name)
             }
-            entry = program("archive").linked_entry(row)
-            if linked and entry not in self._names:
-                self._add(entry, _Layer(self, linked, above))
             for name in row.keys() - linked.keys():
-                if row[name][1:] not in self._names:
-                    self._add(row[name][1:], layers.get(name) or _Layer(self, values[name], above))
+                key = row[name], id(values[name])
+                if key not in stored:
+                    data = self._data_of(layers.get(name) or _Layer(self, values[name], above))
+                    number = self._number_of(row[name], data)
+                    stored[key] = f"{row[name]}/{number}" if number else row[name]
+                    self._add(stored[key][1:], data)
+                row[name] = stored[key]
+            if linked:
+                entry_of = program("archive").linked_entry
+                data = self._data_of(_Layer(self, linked, above))
+                row[min(linked)] += f"/linked-{self._number_of(entry_of(row), data)}"
+                self._add(entry_of(row), data)
+            for name, reference in row.items():
+                references[name][at] = reference
 
-    def _add(self, name: str, layer: _Layer) -> None:
+    def _number_of(self, fingerprint: str, data: bytes) -> int:
+        """Numbers the different pickles that have this fingerprint."""
+        numbers = self._numbers.setdefault(fingerprint, {})
+        return numbers.setdefault(hashlib.sha256(data).digest(), len(numbers))
+
+    def _data_of(self, layer: _Layer) -> bytes:
         head = json.dumps([self._store(buffer) for buffer in layer.buffers]).encode()
-        self._zipped.writestr(name, head + b"\n" + layer.file.getvalue())
-        self._names.add(name)
+        return head + b"\n" + layer.file.getvalue()
+
+    def _add(self, name: str, data: bytes | memoryview) -> None:
+        if name not in self._names:
+            self._zipped.writestr(name, data)
+            self._names.add(name)
 
     def _store(self, buffer: pickle.PickleBuffer) -> str:
         memory = buffer.raw()
@@ -130,9 +156,8 @@ class Archive:
                 with self._publishing(name) as file:
                     file.write(memory)
             self._files[name] = None
-        elif name not in self._names:
-            self._zipped.writestr(name, memory)
-            self._names.add(name)
+        else:
+            self._add(name, memory)
         return name
 
     @contextlib.contextmanager

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import itertools
+import math
 import numbers
 import sys
 from collections.abc import Callable, Iterable, Mapping
@@ -14,6 +15,9 @@ from acme_js._errors import with_short_traceback
 
 #: The name and the values of one level of a pandas index.
 IndexLevel = tuple[str, list[Any]]
+
+#: The most calls that a grid or range may make, as for ``acme map --grid`` and run folders.
+GRID_CALLS, RANGE_CALLS = 1_000_000, 10_000_000
 
 _COLUMNS_NAMED = 5
 _POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
@@ -63,7 +67,7 @@ def each(values: Iterable[Any]) -> Column | Columns:
     if is_a(values, "pandas", "Series"):
         return Column(list(values), index=_index_levels(values))
     if not is_a(values, "pandas", "DataFrame"):
-        return Column(list(values))
+        return Column(_as_list(values))
     frame: Any = values
     columns = [Column(column.tolist()) for _, column in frame.items()]
     names = [str(name) for name in frame.columns]
@@ -104,8 +108,29 @@ def grid(*lists: Any, **named: Iterable[Any]) -> Columns:
     axes = [*lists, *named.values()]
     if bool(lists) == bool(named) or any(isinstance(axis, str) for axis in axes):
         raise TypeError("grid() takes lists, either all by name or all by position")
+    axes = [axis if isinstance(axis, range) else list(axis) for axis in axes]
+    _refuse_above(GRID_CALLS, math.prod(map(_size_of, axes)), "grid()")
     rows = list(itertools.product(*axes))
     return Columns([Column([row[at] for row in rows]) for at in range(len(axes))], list(named))
+
+
+def _size_of(values: Any) -> int:
+    """``len`` fails for a range beyond 2**63."""
+    if isinstance(values, range):
+        return max(0, -((values.start - values.stop) // values.step))
+    return len(values)
+
+
+def _refuse_above(limit: int, count: int, source: str) -> None:
+    if count > limit:
+        message = f"{source} would make {count:,} calls, more than {limit:,}: give fewer values"
+        raise with_short_traceback(ValueError(message))
+
+
+def _as_list(values: Iterable[Any]) -> list[Any]:
+    if isinstance(values, range):
+        _refuse_above(RANGE_CALLS, _size_of(values), repr(values))
+    return list(values)
 
 
 def signature_of(function: Callable[..., Any]) -> inspect.Signature:
@@ -152,7 +177,7 @@ class Calls:
         for name in lists:
             # Like ACME, do not split an array of shape (1, n), and convert ranges to lists.
             is_spread = name in spread and len(given[name]) == self.count
-            whole = list(given[name]) if isinstance(given[name], range) else given[name]
+            whole = _as_list(given[name]) if isinstance(given[name], range) else given[name]
             marked[name] = Column(list(whole)) if is_spread else shared(whole)
         self.columns = {name: marked[name] for name in given}
 
@@ -219,8 +244,8 @@ class Calls:
 
     def _length(self, name: str, value: Any) -> int | None:
         """Returns the length of a value that ACME may spread over calls, and otherwise None."""
-        if isinstance(value, (list, tuple, range)):
-            return len(value)
+        if isinstance(value, (list, tuple, range)) or is_a(value, "acme_js._run", "Results"):
+            return _size_of(value)
         is_array = is_a(value, "numpy", "ndarray") and value.squeeze().ndim == 1
         return (
             value.size if is_array and not is_a(self._default(name), "numpy", "ndarray") else None

@@ -47,6 +47,12 @@ def map_of(items: Sequence[Item], nested: tuple[Any, int | None]) -> tuple[Any, 
         key = (function is outer, *map(id, state.values()))
         rows.append({**row, calls.CONTEXT: contexts.setdefault(key, context)})
     names = list({name: None for row in rows for name in row})
+    places = {name: at for at, name in enumerate(names)}
+    for row, function, (_, _, keywords) in zip(rows, functions, items, strict=True):
+        order = [places.get(name, -1) for name in keywords]
+        if order != sorted(order) and _sees_order(function):
+            row[calls.ORDER] = tuple(keywords)
+    names = list({name: None for row in rows for name in row})
     columns = []
     for name in names:
         values = [row.get(name, calls.Absent) for row in rows]
@@ -72,6 +78,14 @@ def unseeded_objects() -> Iterator[str]:
             if owner is None and any(one is default for one in variables.values()):
                 yield frame.f_code.co_name
         frame = frame.f_back
+
+
+def _sees_order(function: Any) -> bool:
+    """Whether a function of the user's can tell in which order it got its keywords."""
+    if _is_sklearn(function):
+        return False
+    parameters = parameters_of(function)
+    return not parameters or any(one.kind is one.VAR_KEYWORD for one in parameters.values())
 
 
 def _is_wrapper(function: Any) -> bool:

@@ -24,6 +24,15 @@ def values(function, *args, **keywords):
 
 
 class AcmesRules(unittest.TestCase):
+    def test_too_many_calls_are_refused_before_they_are_listed(self):
+        makers = (
+            lambda: grid(x=range(10**5), y=range(10**5)),
+            lambda: each(range(10**30)),
+            lambda: ParallelMap(same, range(10**12)),
+        )
+        for make in makers:
+            self.assertRaisesRegex(ValueError, "calls, more than 10?,000,000", make)
+
     def test_lists_tuples_ranges_and_vectors_are_spread(self):
         for spread in ([0, 1], (0, 1), range(2), np.arange(2), np.arange(2).reshape(2, 1)):
             with self.subTest(spread):

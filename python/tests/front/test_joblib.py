@@ -31,6 +31,15 @@ def logged(x, *_):
 
 
 class Contract(InFolder):
+    def test_keywords_keep_their_order(self):
+        def names(**steps):
+            return "".join(steps)
+
+        orders = ["ab", "ba", "cba", "ac"]
+        with block():
+            got = Parallel(2)(delayed(names)(**dict.fromkeys(one, 1)) for one in orders)
+        self.assertEqual(got, orders)
+
     def test_calls_of_any_form_give_a_loops_values_in_order(self):
         def nested():
             threads = Parallel(2)(delayed(os.getpid)() for _ in range(2))

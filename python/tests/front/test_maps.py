@@ -12,6 +12,7 @@ import random
 import subprocess
 import sys
 import tempfile
+import types
 import unittest
 import warnings
 
@@ -86,6 +87,30 @@ class Maps(unittest.TestCase):
         subprocess.run(tidy, check=True, capture_output=True)
         self.assert_exactly(acme_js.open_run("same").results, VALUES)
         self.assertEqual(pmap.table()["status"].tolist(), ["done"] * len(VALUES))
+
+    def test_inputs_that_look_alike_stay_what_they_are(self):
+        def step(model, other):
+            model.encoder += 1
+            return float(model.decoder.sum() + other.weights.sum())
+
+        def inputs():
+            tied, own, kind = np.zeros(3), np.zeros(3), types.SimpleNamespace
+            models = [kind(encoder=tied, decoder=tied), kind(encoder=own, decoder=np.zeros(3))]
+            models.append(kind(encoder=np.zeros(3), decoder=np.zeros(3)))
+            return models, [kind(weights=one) for one in (np.zeros(3), own, np.zeros(3))]
+
+        pmap = ParallelMap(step, *inputs(), output_dir="alike")
+        pmap.compute()
+        self.assertEqual(list(pmap.results), list(map(step, *inputs())))
+        self.assertEqual(ParallelMap(step, *inputs(), output_dir="alike").plan()["kept"], 3)
+
+    def test_keywords_keep_their_order_and_results_count_as_a_list(self):
+        first = ParallelMap(lambda **named: list(named), z=[1, 2], a=5, m=[3, 4], output_dir="zam")
+        first.compute()
+        self.assertEqual(list(first.results), [["z", "a", "m"]] * 2)
+        second = ParallelMap(lambda at, names: names[at], [0, 2], first.results, output_dir="zm")
+        second.compute()
+        self.assertEqual(list(second.results), ["z", "m"])
 
     def test_packed_runs_and_memory_keep_them_too(self):
         packed = ParallelMap(lambda x: x, VALUES, pack=True)

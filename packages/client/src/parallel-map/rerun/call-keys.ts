@@ -23,10 +23,14 @@ export async function callKeys(
   const { snapshot, count } = inputs;
   // Cache the keys of shared values, so that each is encoded only once.
   const keyCache = new Map<unknown, string>();
+  // The suffix of a Python reference says only where the value is stored.
+  const identifying = (text: string) =>
+    inputs.layout.isLabelled ? text.replace(/^(#\w+)\/.*/, "$1") : text;
   const valueKey = async (value: unknown): Promise<string> => {
     if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(value);
     if (isWholeFloat(value)) return formatFloat(value);
-    if (typeof value === "string" && value.length < keyChars) return JSON.stringify(value);
+    if (typeof value === "string" && value.length < keyChars)
+      return JSON.stringify(identifying(value));
     const key =
       keyCache.get(value) ?? codeHash((await encodeValue(value, { refOf, snapshot })).frames);
     keyCache.set(value, key);
