@@ -63,6 +63,9 @@ catalogs:
     fflate:
       specifier: 0.8.4
       version: 0.8.4
+    get-tsconfig:
+      specifier: 4.14.6
+      version: 4.14.6
     graceful-fs:
       specifier: 4.2.12
       version: 4.2.12
@@ -404,6 +407,9 @@ importers:
       '@acme/tables':
         specifier: workspace:^
         version: link:../tables
+      get-tsconfig:
+        specifier: 'catalog:'
+        version: 4.14.6
       picomatch:
         specifier: 'catalog:'
         version: 4.0.7

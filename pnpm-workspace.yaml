@@ -43,6 +43,7 @@ catalog:
   fast-check: 4.10.2
   fastify: 5.12.10
   fflate: 0.8.4
+  get-tsconfig: 4.14.6
   graceful-fs: 4.2.12
   h5wasm: 0.10.3
   # Newer ones depend on a package that needs Node 22.

@@ -62,6 +62,41 @@ const cases: CodeCase[] = [
     ],
   },
   {
+    name: "modules that an import did not find, and the main block",
+    files: {
+      "study.py": study(
+        "import importlib.util, wave\ntry: from local import RATE\nexcept ImportError: RATE = 1\n" +
+          'if __name__ == "__main__": print(1)',
+        '[RATE, bool(importlib.util.find_spec("site_" + s)), getattr(wave, "own", 0)]',
+      ),
+    },
+    harmless: [
+      ["study.py", "print(1)", "print(2)"],
+      ["site_b.py", "", "pass"],
+    ],
+    harmful: [
+      ["site_a.py", "", "pass"],
+      ["local.py", "", "RATE = 5"],
+      ["wave.py", "", "own = 1"],
+    ],
+  },
+  {
+    name: "docstrings of models and enums, and a lookup in another module",
+    files: {
+      "study.py": study(
+        'import enum, models, tool\nclass Kind(enum.Enum):\n    "one"\n    A = 1\nclass Model(dict):\n    "two"',
+        '[tool.docs(Kind, Model), getattr(models, ["fit_a"][0])()]',
+      ),
+      "models.py": models,
+      ...library("def docs(*kinds): return [one.__doc__ for one in kinds]"),
+    },
+    harmless: [["study.py", "", "def plot(): pass"]],
+    harmful: [
+      ["study.py", '"one"', '"first"'],
+      ["study.py", '"two"', '"second"'],
+    ],
+  },
+  {
     name: "eval in a function that is named, but never run",
     files: {
       "study.py": study(

@@ -309,6 +309,30 @@ test("another PYTHONPATH is a doubt only if it leads to other code", async () =>
   expect(await resultsOf(project, "f")).toEqual([2, 2]);
 });
 
+test("another target of an alias is a doubt, and other settings are none", async () => {
+  const manifest = (target: string, more = {}) =>
+    JSON.stringify({ imports: { "#k": target }, ...more });
+  const project = new Project({
+    "one.mjs": "export const K = 1;",
+    "two.mjs": "export const K = 2;",
+    "f.mjs": 'import { K } from "#k";\nexport const f = (x) => K;',
+    "package.json": manifest("./one.mjs"),
+  });
+  const map = ["map", "./f.mjs#f", "-i", "0,1", "-o", "out", "--update"];
+  await project.succeeds(...map);
+  project.write({
+    "package.json": manifest("./one.mjs", { scripts: { start: "node f.mjs" } }),
+    "tsconfig.json": '{ "compilerOptions": { "noUnusedLocals": true } } // A note.',
+  });
+  expect(await project.succeeds(...map)).toContain("all 2 results");
+  project.write({ "tsconfig.json": '{ "compilerOptions": { "paths": { "k": ["./two.mjs"] } } }' });
+  expect(await project.fails(...map)).toContain("tsconfig.json has other settings for modules");
+  project.write({ "package.json": manifest("./two.mjs"), "tsconfig.json": "{}" });
+  expect(await project.fails(...map)).toContain("package.json has other settings for modules");
+  await project.succeeds(...map, "--redo", "doubtful");
+  expect(await resultsOf(project, "f")).toEqual([2, 2]);
+});
+
 test("a plan reports that observation is turned off", async () => {
   const plan = await new Project().plan(
     "map",

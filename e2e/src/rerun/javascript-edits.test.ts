@@ -119,6 +119,23 @@ const cases: CodeCase[] = [
     ],
   },
   {
+    name: "modules that an import or require did not find",
+    files: {
+      "study.mjs": study(
+        `import { createRequire } from "node:module";
+        const require = createRequire(import.meta.url);
+        let [a, b] = [0, 0];
+        try { a = (await import("./local.mjs")).a; } catch {}
+        try { b = require("./site"); } catch {}`,
+        "[a, b]",
+      ),
+    },
+    harmful: [
+      ["local.mjs", "", "export const a = 1;"],
+      ["site.json", "", "2"],
+    ],
+  },
+  {
     name: "source that the code reads",
     files: { "study.mjs": study("function helper() { /* one */ }", "helper.toString()") },
     harmful: [["study.mjs", "one", "two"]],

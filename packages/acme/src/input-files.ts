@@ -51,7 +51,7 @@ export const matchesFile = (pattern: string): boolean =>
 function glob(pattern: string): string[] {
   const onlyDirectories = pattern.endsWith("/");
   const globOptions = { absolute: isAbsolute(pattern), onlyFiles: false, expandDirectories: false };
-  const fs = { readdirSync: entriesWithBrokenLinks as unknown as typeof readdirSync };
+  const fs = { readdirSync: entriesWithBrokenLinks };
   const names = tinyglobby().globSync(pattern, { ...globOptions, onlyDirectories, fs });
   // Spell the paths as a shell would, so that quoting a pattern does not change the inputs.
   const prefix = pattern.startsWith("./") ? "./" : "";

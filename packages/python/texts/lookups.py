@@ -26,6 +26,8 @@ GETTERS = {"getsize": "S", "getmtime": "Y", "getctime": "Y"}
 GLOBBING_FUNCTIONS = ("_select_from", "_iterate_directories")
 #: The modules whose listings are no data: they expand globs, or search for modules and packages.
 SEARCHING_MODULES = {"glob", "importlib", "importlib_metadata", "pkg_resources", "site", "_acme"}
+#: The modules whose frames are between an import and its finders.
+IMPORTING_MODULES = {"importlib", "_frozen_importlib", "_frozen_importlib_external", "_acme"}
 
 #: The files whose frames may be between a caller and a wrapper: a spare process adds its own.
 _WRAPPER_FILES = tuple(os.path.join(OWN_FOLDER, one) for one in ("openers.py", "spare.py"))
@@ -84,6 +86,19 @@ class Lookups:
                 return True
             frame = frame.f_back
         return False
+
+    def note_import(self, name: str, folders: Sequence[str]) -> None:
+        """Notes where a new module of the user's would answer an import in the user's code."""
+        frame: types.FrameType | None = sys._getframe()
+        while frame is not None and _module_of(frame).partition(".")[0] in IMPORTING_MODULES:
+            frame = frame.f_back
+        if frame is None or not self._places.is_users_frame(frame):
+            return
+        for folder in filter(None, (_absolute(one or ".") for one in folders)):
+            stem = os.path.join(folder, name.rpartition(".")[2])
+            for file in (f"{stem}.py", os.path.join(stem, "__init__.py")):
+                if self._places.is_users_module(file) and not os.path.lexists(file):
+                    self._note("N", file, "")
 
     def watch_globs(self) -> None:
         after_import("glob", self._wrap_glob)

@@ -30,6 +30,8 @@ class StoredModules:
         self.replace(texts, paths)
         #: Called with the name and code of each loaded module, and whether it is the user's.
         self.listeners: list[Callable[[str, types.CodeType, bool], None]] = []
+        #: Called with each name that an import looks for, and the folders in which it does.
+        self.on_search: Callable[[str, Sequence[str]], None] = lambda _name, _folders: None
 
     def replace(self, texts: dict[str, str], paths: dict[str, str]) -> None:
         self.texts = texts
@@ -87,6 +89,7 @@ class StoredModules:
     ) -> ModuleSpec | None:
         if name in self.paths:
             return self._spec(name, self.paths[name])
+        self.on_search(name, sys.path if path is None else list(path))
         last = name.rpartition(".")[2]
         # Avoid searching twice for modules that cannot be among the stored ones.
         if last not in self._last_names:

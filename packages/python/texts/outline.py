@@ -25,7 +25,7 @@ PLAIN_DECORATORS = {
 }
 #: The attributes that tell of code without going through the functions that ``code_use.py`` wraps.
 READERS = {
-    "__doc__": "docs",
+    **dict.fromkeys(("__doc__", "model_json_schema", "json_schema"), "docs"),
     **dict.fromkeys(("__annotations__", "__annotate__"), "types"),
     **dict.fromkeys(("f_lineno", "co_firstlineno", "linecache", "get_source"), "text"),
 }
@@ -101,6 +101,9 @@ class Module:
             elif (exported := _exported_names(node)) is not None:
                 yield {"code": "__all__"}
                 yield from ({"code": "__all__", "name": one, "isPlain": True} for one in exported)
+            elif _is_main_block(node):
+                # No import runs it, so it counts only with the whole module, as under `runpy`.
+                yield {**self._part_of(node), "name": "(main block)", "isPlain": True}
             elif not _is_for_type_checkers(node):
                 yield self._part_of(node)
 
@@ -158,6 +161,21 @@ def _is_plain(node: ast.AST) -> bool:
     return not any(_has_effect(one) for one in (node.args, node.returns) if one is not None)
 
 
+def _is_model(node: Any) -> bool:
+    """Whether a class may be a model or an enum, whose docstring pydantic puts into a schema."""
+    if not isinstance(node, ast.ClassDef) or not node.bases:
+        return False
+    is_enum = any(_last_name(one).endswith("Enum") for one in node.bases)
+    has_fields = any(isinstance(one, ast.AnnAssign) for one in node.body)
+    return is_enum or has_fields or not any(isinstance(one, FUNCTIONS) for one in node.body)
+
+
+def _is_main_block(node: ast.stmt) -> bool:
+    if not isinstance(node, ast.If) or node.orelse:
+        return False
+    return ast.unparse(node.test) == "__name__ == '__main__'"
+
+
 def _has_effect(node: ast.AST) -> bool:
     return any(isinstance(one, EFFECTS) for one in ast.walk(node))
 
@@ -186,10 +204,7 @@ class _Stripper(ast.NodeTransformer):
         self._definitions.append(node)
         if isinstance(node, FUNCTIONS):
             node.returns = self._take_hint("return", node.returns)
-        # pydantic puts the docstring of a model into its schema.
-        has_fields = any(isinstance(one, ast.AnnAssign) for one in node.body)
-        is_model = isinstance(node, ast.ClassDef) and node.bases and has_fields
-        if not is_model and (docstring := _take_docstring(node)) is not None:
+        if not _is_model(node) and (docstring := _take_docstring(node)) is not None:
             self.docstrings.append(f"{self._place('')} {docstring}")
         self.generic_visit(node)
         self._definitions.pop()

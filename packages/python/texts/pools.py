@@ -17,7 +17,7 @@ import types
 from collections.abc import Callable
 from typing import Any
 
-from . import modules, native, observe, search_path
+from . import lookups, modules, native, observe, search_path
 from .environment import assign
 from .places import Places
 
@@ -87,6 +87,7 @@ def _install(stored: Any, project: list[str], journal: int, has_library: bool) -
     observer = observe.Observer(places, journal, has_library)
     observer.install()
     stored.install(places, observer.note)
+    stored.on_search = lookups.Lookups(places, observer.note).note_import
 
     def watch(_name: str, code: types.CodeType, is_users: bool) -> None:
         if is_users:

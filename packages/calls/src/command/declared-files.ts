@@ -77,7 +77,7 @@ interface GlobLibrary {
     pattern: string,
     options?: Partial<
       Record<"absolute" | "onlyFiles" | "onlyDirectories" | "expandDirectories" | "dot", boolean>
-    >,
+    > & { readonly fs?: object },
   ): string[];
 }
 

@@ -1,5 +1,6 @@
 // Turns the records of one call into its dependencies and outputs. The preloaded library and the hooks of Python
 // and JavaScript all write the same records, so the rules are the same for every language.
+
 import { readlinkSync, realpathSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import {
@@ -20,6 +21,7 @@ import { tryLstat } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
 import { pathState, type SeenFolders } from "./current-state.js";
+import { acmePackageOf } from "./node-packages.js";
 import { ancestorsOf, normalizePath, type PathUse, PathUses } from "./path-uses.js";
 import { type FileRecord, type FileStats, parseRecords } from "./record-file.js";
 import { softwareOf } from "./software.js";
@@ -152,6 +154,8 @@ class Reducer {
 
   #counts(path: string): boolean {
     if (!this.#rules.userFiles.has(path) || this.#rules.isExcluded(path)) return false;
+    // In a checkout, acme's own Python programs are not below `node_modules`.
+    if (path.endsWith(".py") && acmePackageOf(path)?.endsWith("/python")) return false;
     // Node has replaced the bytes that it could not decode, so the file cannot be found again.
     const isDecoded = !path.includes("\uFFFD");
     if (!isDecoded) this.#gaps.add("a file name is not UTF-8");

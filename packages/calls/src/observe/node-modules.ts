@@ -1,6 +1,7 @@
 // Records the user's modules, the installed packages and the native code that an executor loads, each once.
-import { realpathSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
 import { createRequire } from "node:module";
+import { extname } from "node:path";
 import { orElse } from "@acme/runtime/values";
 import { type ModuleEvent, type ModuleWatch, watchModules } from "@acme/serialize";
 import { intercept } from "./node-intercept.js";
@@ -72,6 +73,7 @@ export class LoadedModules {
       const name = /^(?:@[\w.-]+\/)?[\w-][\w.-]*(?=\/|$)/.exec(event.specifier)?.[0];
       if (name !== undefined) this.#packages.addUsersName(name);
     } else if (event.type === "resolved") this.#packages.addFile(event.path, event.parent);
+    else if (event.type === "missing") this.#onMissing(event.path);
     else if (this.#packages.ownerOf(event.path) !== "user")
       this.#packages.addFile(event.path, undefined);
     else {
@@ -81,6 +83,14 @@ export class LoadedModules {
       this.#modules.set(path, version.ctimeMs);
       this.#recording.addLasting({ kind: "C", path, version });
     }
+  }
+
+  /** Code may catch the error, and would use the module if there were one. */
+  #onMissing(path: string): void {
+    if (this.#packages.ownerOf(path) !== "user") return;
+    const endings = extname(path) === "" ? [".js", ".json", ".ts", "/index.js"] : [""];
+    for (const file of endings.map((one) => path + one))
+      if (!existsSync(file)) this.#recording.addLasting({ kind: "N", path: file });
   }
 
   #onPackage(file: string, name: string): void {

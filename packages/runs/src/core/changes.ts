@@ -77,6 +77,7 @@ function valueChange(
   const newState = now[2];
   const doubt = (reason: string): Change => ({ verdict: "doubtful", reason });
   if (kind === "interpreter") return doubt(`the interpreter was ${oldState}, and is ${newState}`);
+  if (kind === "config") return doubt(`${name} has other settings for modules`);
   if (kind === "program") return doubt(`${name} was ${oldState}, and is ${newState}`);
   if (kind === "result") {
     if (newState === noRun) return doubt(`the run ${shown(parseRead(name).folder)} is gone`);
@@ -110,6 +111,13 @@ function valueChange(
     reason: `${shown(name)} ${isLoss ? "was deleted" : event}`,
     isLoss,
   };
+}
+
+/** Whether a list has lost a file but still has its like. That is no purge, and a call may now pick another. */
+export function leavesOthers({ now: [, , state], removed }: Difference): boolean {
+  const names = Array.isArray(state) ? state : (state as { readonly names?: string[] }).names;
+  const types = new Set(removed.map(typeOf));
+  return names?.some((name) => types.has(typeOf(name))) === true;
 }
 
 type Names = Pick<Difference, "added" | "removed">;

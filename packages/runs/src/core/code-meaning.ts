@@ -7,7 +7,7 @@
 // Example: `fit` ran and names `helper`, which Numba has compiled. Both count, with all other statements of their
 // module. `plot` is left out, so it may be added, edited or deleted, until `fit` names it or a call runs it.
 import type { CodeAspect, CodePart, CodeUse, ModuleName } from "@acme/protocol";
-import { addTo } from "@acme/runtime/values";
+import { addTo, getOrInsert } from "@acme/runtime/values";
 
 export interface ModuleOutline {
   readonly path: string;
@@ -45,7 +45,7 @@ class Reach {
   readonly #names = new Set<string>();
   readonly #passed = new Set<string>();
   readonly #reads = new Set<CodeAspect>();
-  readonly #patterns = new Set<string>();
+  readonly #patterns = new Map<ModuleOutline, Set<string>>();
   #loadsModules = false;
 
   constructor(modules: readonly ModuleOutline[], { entries, uses }: CodeFacts) {
@@ -125,8 +125,11 @@ class Reach {
     if (part.printed?.some((one) => this.#isFunction(one))) this.#reads.add("text");
     this.#loadsModules ||= part.loadsModules === true;
     for (const [target, pattern] of part.lookups ?? []) {
-      if (this.#targets(module, target).length === 0) continue;
-      this.#patterns.add(pattern);
+      const targets = this.#targets(module, target);
+      if (targets.length === 0) continue;
+      const hasStars = targets.some(({ parts }) => parts?.some(({ stars }) => stars?.length));
+      for (const one of hasStars ? this.#modules : targets)
+        getOrInsert(this.#patterns, one, () => new Set()).add(pattern);
       this.#loadsModules = true;
     }
   }
@@ -163,11 +166,12 @@ class Reach {
 
   /** A text that is equal for two versions if their differences cannot matter. */
   meaning(): string {
-    const patterns = [...this.#patterns].map((pattern) => new RegExp(`^${pattern}$`));
+    const isLookedFor = (module: ModuleOutline, name: string) =>
+      [...(this.#patterns.get(module) ?? [])].some((one) => new RegExp(`^${one}$`).test(name));
     const describe = (module: ModuleOutline, part: CodePart) => {
       const { code, types, docs, name = "" } = part;
       // A lookup that found nothing would now find a new function.
-      if (!this.#counting.has(part)) return patterns.some((one) => one.test(name)) ? [name] : [];
+      if (!this.#counting.has(part)) return isLookedFor(module, name) ? [name] : [];
       const ifRead = (aspect: "types" | "docs", state = "") =>
         this.#isRead(module, part, aspect) ? state : "";
       return [`${code} ${ifRead("types", types)} ${ifRead("docs", docs)}`];

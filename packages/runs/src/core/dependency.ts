@@ -38,6 +38,7 @@ export type NamesKind = "listing" | "glob";
  * - `program`: the file that the submitting program's PATH gives for a name.
  * - `search`: the folders of a variable such as PYTHONPATH in the submitting program.
  * - `interpreter`: the Python or Node that runs the function.
+ * - `config`: a hash of what `package.json` or `tsconfig.json` says about finding and compiling modules.
  * - `result`: a result or another part of another run; see `run-reads.ts`.
  */
 export type ValueKind =
@@ -51,6 +52,7 @@ export type ValueKind =
   | "software"
   | "program"
   | "search"
+  | "config"
   | "interpreter"
   | "result";
 

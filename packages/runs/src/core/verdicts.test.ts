@@ -189,6 +189,15 @@ test.each([
   expect(run.verdicts()).toEqual(verdicts);
 });
 
+test("a lost file is no purge while its list has others, which the call may now pick", () => {
+  const run = runWithoutNames(["a"], "data/a.txt, data/b.txt");
+  run.run(() => ({ used: run.seen("listing data, file data/a.txt") }));
+  run.edit("-data/a.txt");
+  expect(run.verdicts()).toEqual(["outdated 0: data/a.txt was deleted"]);
+  run.edit("-data/b.txt");
+  expect(run.verdicts()).toEqual(["doubtful 0: data/a.txt was deleted"]);
+});
+
 describe("an output", () => {
   /** @param kind - undefined for an output that does not belong to the result */
   function writing(kind: string | undefined, nameOf = (input: string) => `${input}.out`) {

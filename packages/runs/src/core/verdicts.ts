@@ -6,7 +6,14 @@
 // - the code, variables and software of its revision, and the snapshot if it was not fully observed;
 // - all of this for each attempt whose output it has read, or has found and left as it was.
 import { addTo, getOrInsert } from "@acme/runtime/values";
-import { type CallFacts, type Change, fileChange, namedChange, observedChange } from "./changes.js";
+import {
+  type CallFacts,
+  type Change,
+  fileChange,
+  leavesOthers,
+  namedChange,
+  observedChange,
+} from "./changes.js";
 import { acceptedStates, Comparer, type Holder, type Viewpoint } from "./comparer.js";
 import {
   type Dependency,
@@ -213,6 +220,7 @@ export class Verdicts {
       return findings;
     // The inputs of a call may be cleared away once its outputs exist, which are no worse for it.
     if (isSource) return findings.filter(({ isLoss }) => !isLoss);
+    if (findings.some(({ differences }) => differences.some(leavesOthers))) return findings;
     return findings.map((one) => (one.isLoss ? { ...one, verdict: "doubtful" } : one));
   }
 
@@ -222,9 +230,9 @@ export class Verdicts {
       inquiry.groups.some(({ listing, files }) => listing === undefined && files.includes(path));
     const rule = (one: Difference) => {
       const [kind, name] = one.before;
-      // Scripts count through the code's hash.
-      if (scripts.has(name) || (isIgnored(name) && kind !== "declared" && !isNamed(name)))
-        return undefined;
+      // Scripts count through the code's hash, but it knows only those that the call could have run.
+      const isScript = scripts.has(name) && one.before[2] !== "absent";
+      if (isScript || (isIgnored(name) && kind !== "declared" && !isNamed(name))) return undefined;
       if (isSource && (kind === "output" || kind === "declared")) return undefined;
       if (kind !== "named") return observedChange(one, inquiry, this.#run);
       const group = inquiry.groups.find(({ files }) => files.includes(name));
@@ -442,7 +450,7 @@ export class Verdicts {
     const { codeData, settings } = this.#evidence;
     if (codeData.has(name) || (kind === "variable" && settings.some((one) => one[1] === name)))
       return "setting";
-    return /^(?:code|module|version|software|program|search|interpreter)$/.test(kind)
+    return /^(?:code|module|version|software|program|search|interpreter|config)$/.test(kind)
       ? "code"
       : "data";
   }

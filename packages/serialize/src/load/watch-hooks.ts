@@ -10,6 +10,8 @@ import type { Hook } from "./stored-hooks.js";
 export type ModuleEvent =
   /** The module `parent` has asked for the file. It may have been loaded earlier, or never be loaded. */
   | { readonly type: "resolved"; readonly path: string; readonly parent: string | undefined }
+  /** A module has asked for a file that does not exist. */
+  | { readonly type: "missing"; readonly path: string }
   /** The file is about to be read. It has no version if it is missing or belongs to an installed package. */
   | {
       readonly type: "loading";
@@ -41,8 +43,18 @@ export function watchHooks(report: ModuleListener): { resolve: Hook; load: Hook 
         if (path !== undefined) report({ type: "resolved", path, parent });
         return resolved;
       };
-      const resolved = next(specifier, context);
-      return isPromise(resolved) ? resolved.then(onResolved) : onResolved(resolved);
+      const onMissing = (error: unknown): never => {
+        const isPath = /^(?:\.|\/|file:)/.test(specifier);
+        const path = orElse(() => pathOf(new URL(specifier, context.parentURL).href), undefined);
+        if (isPath && path !== undefined) report({ type: "missing", path });
+        throw error;
+      };
+      try {
+        const resolved = next(specifier, context);
+        return isPromise(resolved) ? resolved.then(onResolved, onMissing) : onResolved(resolved);
+      } catch (error) {
+        return onMissing(error);
+      }
     },
     load(url, context, next) {
       const path = pathOf(url);

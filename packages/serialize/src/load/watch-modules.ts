@@ -1,5 +1,6 @@
 // Reports the modules that this thread loads, and remembers whether it has loaded any code of users.
 import { syncBuiltinESMExports } from "node:module";
+import { resolve as resolvePath } from "node:path";
 import { type MessagePort, receiveMessageOnPort } from "node:worker_threads";
 import { hasHooksThread, hooksThreadPort, loader } from "./hooks-thread.js";
 import { loadingEvent, type ModuleEvent, type ModuleListener, watchHooks } from "./watch-hooks.js";
@@ -85,10 +86,16 @@ function whenLoadsLeaveThread(start: () => void): void {
 function watchRequire(report: ModuleListener): void {
   const { _resolveFilename: resolve } = loader;
   loader._resolveFilename = function (request, parent, ...rest) {
-    const path = resolve.call(this, request, parent, ...rest);
-    if (path.startsWith("/"))
-      report({ type: "resolved", path, parent: parent?.filename ?? undefined });
-    return path;
+    const asker = parent?.filename ?? undefined;
+    try {
+      const path = resolve.call(this, request, parent, ...rest);
+      if (path.startsWith("/")) report({ type: "resolved", path, parent: asker });
+      return path;
+    } catch (error) {
+      if (asker !== undefined && /^[./]/.test(request))
+        report({ type: "missing", path: resolvePath(asker, "..", request) });
+      throw error;
+    }
   };
   const { load } = loader.prototype;
   loader.prototype.load = function (filename, ...rest) {

@@ -11,6 +11,7 @@ import type { MapInFolder } from "../options/compute-options.js";
 import { displayPath } from "./call-files.js";
 import { detectLanguage, readScriptText } from "./follow-scripts.js";
 import type { ScriptText } from "./mentioned-files.js";
+import { moduleConfigs } from "./module-configs.js";
 import { withoutComments } from "./script-languages.js";
 import { scriptVariables } from "./script-variables.js";
 
@@ -49,6 +50,7 @@ export function mapSettings(map: MapInFolder, scripts: readonly string[]): MapSe
       typeof options.python === "string" ? describePython(options.python, cwd) : undefined;
     const interpreter = getPythonInfo(fn) === undefined ? `Node ${process.versions.node}` : python;
     const entries: ValueDependency[] = interpreter ? [["interpreter", "", interpreter]] : [];
+    if (getPythonInfo(fn) === undefined) entries.push(...moduleConfigs(cwd));
     return { entries: [...entries, ...searchEntries(cwd)], searchPath: ownPath };
   }
   const texts = commandTexts(spec, scripts);

@@ -45,7 +45,7 @@ export function lookAtToday(sources: TodaySources): Today {
     if (kind === "variable") return variableState(name);
     if (kind === "result") return runParts.get(name);
     if (kind === "module") return storedModules?.get(name) ?? survey.hashOf(name) ?? "";
-    if (kind === "interpreter" || kind === "search")
+    if (kind === "interpreter" || kind === "search" || kind === "config")
       return settings.entries.find((entry) => entry[0] === kind && entry[1] === name)?.[2];
     if (kind === "program") return findProgram(name, settings.searchPath ?? "");
     return currentValue(kind, name);
