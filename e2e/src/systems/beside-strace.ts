@@ -18,6 +18,8 @@ interface UsedFiles {
   readonly writes: readonly string[];
 }
 
+type Entry = readonly [string, string];
+
 const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 const isUsers = (path: string): boolean => /^(?:project|storage)\//.test(path);
 const sorted = (paths: readonly string[]): string[] => [...new Set(paths)].sort();
@@ -83,14 +85,15 @@ export class TracedProject {
   async stored(runFolder: string): Promise<UsedFiles[]> {
     const texts = await this.run(`awk 1 ${quoted(runFolder)}/.acme/.observed/*.ndjson`);
     const calls: UsedFiles[] = [];
-    for (const { i, reads = [], wrote = [] } of texts.map((text) => JSON.parse(text))) {
-      if (i < 0) continue;
-      const found = (reads as [string, { bytes: number }, string][]).flatMap(
-        ([path, { bytes }, how]) => (bytes >= 0 || how === "rewritten" ? path : []),
-      );
+    const lines = texts.map((text) => JSON.parse(text));
+    const lists = new Map<string, Entry[]>(lines.flatMap(({ defines = [] }) => defines));
+    for (const { i, state, used = [], shared = [], outputs = [] } of lines) {
+      if (i < 0 || state !== "succeeded") continue;
+      const entries: Entry[] = [...used, ...shared.flatMap((key: string) => lists.get(key) ?? [])];
+      const found = entries.filter(([kind]) => /^(?:file|named|code|updated)$/.test(kind));
       calls[i] = {
-        reads: await this.#withoutLinks(found),
-        writes: await this.#withoutLinks(wrote),
+        reads: await this.#withoutLinks(found.map(([, path]) => path)),
+        writes: await this.#withoutLinks(outputs.map(([path]: Entry) => path)),
       };
     }
     return calls;
@@ -189,7 +192,8 @@ export async function expectSameAsStrace(
   await project.run(correct);
   const corrected = (await sums()).flatMap((line) => (before.includes(line) ? [] : line.slice(66)));
   expect(corrected).toHaveLength(1);
-  const update = await project.submit(`${options} --update`);
+  // New software is a doubt.
+  const update = await project.submit(`${options} --update ${upgrade && "--accept-changes"}`);
   expect([update.exitCode, update.indices], update.stderr).toEqual([
     0,
     corrected.flatMap(readersOf),
