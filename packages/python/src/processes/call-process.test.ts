@@ -95,7 +95,10 @@ it("reports the project after a load, and nothing for a call that uses nothing",
   expect(python.files).toMatchObject({ hasLibrary: false, project: [home, home] });
   expect(python.files?.modules).toEqual([[join(home, "f.py")]]);
   await call("return 1");
-  expect(python.files).toEqual({ records: "", hasLibrary: false, wroteNothing: false });
+  const nothing = { records: "", hasLibrary: false, wroteNothing: false };
+  expect(python.files).toEqual({ ...nothing, uses: [[join(home, "f.py"), "ran", "f"]] });
+  await call("return 1");
+  expect(python.files).toEqual(nothing);
 });
 
 it("records opened, renamed and removed files in order if there is no library", async (context) => {
