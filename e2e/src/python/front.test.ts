@@ -21,6 +21,10 @@ it("counts the values of read results and of configs", { timeout: 300_000 }, (co
   expectFrontTests(pythonFor(context), "test_stages.ReadResults", "test_configs.Values"),
 );
 
+it("gives each call its own random numbers", { timeout: 300_000 }, (context) =>
+  expectFrontTests(pythonFor(context), isSoak ? "test_random" : "test_random.Quick"),
+);
+
 it("arranges results by their inputs", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_xarray.Quick"),
 );

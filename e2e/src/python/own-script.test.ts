@@ -103,52 +103,27 @@ def f(x):
   expect(await project.values("fit.v2.py", [0, 1], options)).toEqual([{}, {}]);
 });
 
-it("generators that were seeded at import are reported, unless the call seeds them", async (context) => {
+it("generators that were seeded at import give streams by arguments, unless the call seeds them", async (context) => {
   using project = new FunctionProject({
     "draws.py": `
-import os, random, numpy as np
+import random, numpy as np
 from numpy.random import seed
 random.seed(1); seed(1)
 rng, legacy, plain = np.random.default_rng(1), np.random.RandomState(1), random.Random(1)
-unseeded, unused = np.random.default_rng(), np.random.default_rng(1)
-class Model: pass
-model = Model(); model.rng = np.random.default_rng(2)
-def f(seeds):
-    if seeds:
+def f(x):
+    if x == "seeds":
         random.seed(1); seed(1); legacy.seed(1); plain.seed(1)
         return [random.gauss(0, 1), np.random.normal(), legacy.rand(), plain.random()]
-    rng.random(); model.rng.random(); unseeded.random()
-    return [random.gauss(0, 1), np.random.normal(), legacy.rand(), plain.random()]`,
+    return [random.gauss(0, 1), np.random.normal(), legacy.rand(), plain.random(), rng.random()]`,
   });
-  const python = pythonFor(context);
-  const outputDir = project.path("out");
-  const options = { client, python, output: "files", outputDir, callsPerProcess: 1 } as const;
-  await project.values("draws.py", [false, false, true], options);
-  const lines = project.read("out/.acme/manifest.ndjson").split("\n").filter(Boolean);
-  const done = lines.map((line) => JSON.parse(line)).filter(({ state }) => state === "done");
-  const [first, second, seeded] = done.sort((a, b) => a.i - b.i).map((one) => one.randomStates);
-  const same = Object.keys(first).filter((name) => first[name] === second[name]);
-  expect(same).toEqual([
-    ...["random", "numpy.random"],
-    ...["draws.rng", "draws.legacy", "draws.plain", "draws.model.rng"],
+  const options = { client, python: pythonFor(context) };
+  const first = await project.values("draws.py", ["a", "a", "b", "seeds"], options);
+  // These are the first numbers after seed(1).
+  expect(first[3]).toEqual([
+    1.2881847531554629, 1.6243453636632417, 0.417022004702574, 0.13436424411240122,
   ]);
-  expect(seeded).toBeUndefined();
-  // Watching changes no stream: these are the first numbers after seed(1).
-  const results = await readResults(outputDir);
-  for (const call of [0, 2]) {
-    expect(Array.from((await results.value(call)) as number[])).toEqual([
-      1.2881847531554629, 1.6243453636632417, 0.417022004702574, 0.13436424411240122,
-    ]);
-  }
-});
-
-it("a resumed run warns when it repeats the numbers of an earlier call", async () => {
-  using project = new FunctionProject({
-    "sim.py": "import random\nrandom.seed(42)\ndef f(x): return random.random()",
-  });
-  const map = (...words: string[]) => project.acme(["map", "sim.py#f", "-o", "out", ...words]);
-  expect((await map("-i", "0:1")).stderr).not.toContain("same random numbers");
-  expect((await map("-i", "0:2", "--update", "-q")).stderr).toMatch(
-    /WARNING: calls 0 and 1 drew the same random numbers from random.*random\.seed\(int\(os/,
-  );
+  const columns = [0, 1, 2, 3, 4].map((at) => first.map((row) => (row as number[])[at]));
+  expect(columns.map((one) => new Set(one).size)).toEqual([4, 4, 4, 4, 4]);
+  const reordered = await project.values("draws.py", ["b", "a", "a"], options);
+  expect(reordered).toEqual([first[2], first[0], first[1]]);
 });

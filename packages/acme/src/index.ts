@@ -178,6 +178,7 @@ export {
   type ReadTableOptions,
   RegistrationError,
   RemoteError,
+  RepeatedDrawsError,
   ReportError,
   type RestartOptions,
   type ResultRow,

@@ -1,6 +1,8 @@
 // Limits for calls on workers: their logs, Python processes and scripts.
 
 export const callLimits = Object.freeze({
+  /** Only an executor's first calls of a function are watched for draws, so that tiny calls stay fast. */
+  callsWithWatchedGenerators: 20,
   /** How long a cancelled call may keep running before its worker terminates it, plus a margin. */
   cancelledMs: 750,
   /**

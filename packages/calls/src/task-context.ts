@@ -32,6 +32,8 @@ export interface TaskContext {
 
 /** The extended context for programs and Python processes. Members of an MPI team have none of these fields. */
 export interface ProgramContext extends TaskContext {
+  /** How many earlier calls of the map have equal arguments. Undefined if that is unknown. */
+  readonly repeat?: number | undefined;
   /** As `seed`, but below 2^31. */
   readonly seed31?: number;
   /** The map's grace period, used for programs that do not set their own. */

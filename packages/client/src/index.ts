@@ -203,6 +203,7 @@ export {
   PythonReader,
   previewRun,
   pythonText,
+  RepeatedDrawsError,
   type ResultRow,
   type ResultShape,
   ResultShapeError,

@@ -43,6 +43,13 @@ export interface PickledFunction {
   readonly names?: readonly string[] | undefined;
   /** Strings in the function's code that look like names of environment variables. */
   readonly variableNames?: readonly string[] | undefined;
+  /**
+   * Present if calls get random streams of their own. `generators` names those that the kernel has split, and
+   * `mapNumber` counts its earlier maps. Absent for joblib's calls, and up to version 0.5.0.
+   */
+  readonly streams?:
+    | { readonly mapNumber: number; readonly generators: readonly string[] }
+    | undefined;
   /** The kernel's warning filters, as `warned.py` writes them. They decide which warnings calls show. */
   readonly warningFilters?: readonly (readonly (string | number)[])[] | undefined;
 }

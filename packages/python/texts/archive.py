@@ -26,6 +26,8 @@ import weakref
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from . import generators
+
 
 class Entries:
     """The files of a map: a zip archive, and the large buffers beside it."""
@@ -103,6 +105,10 @@ class Archive:
         self.entries = Entries(spec)
         #: False for archives of version 0.3.0, which pickled function and arguments separately.
         self._has_layers = "shared" in self.entries.names
+        #: The last call's copies of the generators that several calls have; see ``streams.py``.
+        self.generators: Sequence[tuple[Any, ...]] = ()
+        #: The variables of ``__main__`` after the initializer.
+        self.variables: dict[str, Any] = {}
         for filename, lines in json.loads(self.entries.read("sources")).items():
             linecache.cache[filename] = (0, None, lines, filename)
 
@@ -118,20 +124,26 @@ class Archive:
         initializer, args = self._process.value
         if initializer is not None:
             initializer(*args)
-        self._variables = dict(vars(self._main))
+        self.variables = dict(vars(self._main))
 
     def load(self, references: Mapping[str, str]) -> tuple[Any, dict[str, Any]]:
         """Returns fresh copies of the function and of its arguments, by name."""
+        identity = references
+        references = {k: one for k, one in references.items() if k != generators.REPEAT}
         if not self._has_layers:
             self.entries.begin_call()
             function = _Layer(self.entries, "function").value
             return function, {name: self._value(one, ()) for name, one in references.items()}
         scope = vars(self._main)
-        for name in reversed([one for one in scope if one not in self._variables]):
+        for name in reversed([one for one in scope if one not in self.variables]):
             del scope[name]
-        scope.update(self._variables)
+        scope.update(self.variables)
         self.entries.begin_call()
         shared = _Layer(self.entries, "shared", [self._process])
+        self.generators = shared.value.get("generators", ())
+        for _, generator, root, _ in self.generators:
+            if root is not None:
+                generators.start_stream(generator, root, generators.call_key(identity))
         layers = [self._process, shared]
         function, values = shared.value["function"], shared.value["arguments"]
         linked = linked_entry({k: one for k, one in references.items() if k not in values})

@@ -1,13 +1,14 @@
-"""Finds the random generators that a call draws from without having seeded them.
+"""Finds the random generators that a call draws from, although it has no stream of its own.
 
-It reports a digest of the state that such a generator had before the call. The map compares the
-digests of all processes: equal ones mean equal numbers. No generator's stream is changed, and no
-seeding function is wrapped, because Numba recognizes those by their identity.
+It reports a digest of the state that such a generator had before the call, unless the call has
+seeded it. The map compares the digests of all calls: equal ones mean equal numbers. No generator's
+stream is changed, and no seeding function is wrapped, because Numba recognizes those by identity.
 """
 
 from __future__ import annotations
 
 import _random
+import collections
 import contextlib
 import hashlib
 import itertools
@@ -15,15 +16,21 @@ import pickle
 import random
 import sys
 import types
-from collections.abc import Iterator
+from collections.abc import Callable, Container, Iterator
 from typing import Any
 
-#: Only a process's first calls are watched, so that tiny calls stay fast.
+from . import generators
+
+#: Generators in modules are watched only in a process's first calls, so that tiny calls stay fast.
 WATCHED_CALLS = 20
 GENERATORS_MAX = 16
-#: How many members of each global object, list or dict are searched for generators.
+#: How far the objects, lists and dicts of modules are searched for generators.
 MEMBERS_MAX = 100
-#: With NumPy 1, a call that draws more than this is taken to have seeded the generator.
+DEPTH_MAX = 4
+SEARCHED_MAX = 20_000
+#: Two reports show a repeat within one process.
+REPORTS_MAX = 2
+#: Where only a replay can tell, a generator that has drawn more is taken to have been seeded.
 REPLAYED_BLOCKS = 64
 BLOCK_NUMBERS = 65_536
 
@@ -109,24 +116,26 @@ class RandomStateWatch(Watch):
             self._set_sequence(self._own)
         if self.generator._bit_generator is not self._bits:
             return True
-        return self._marker is None and self.state() != self.before and not self._has_continued()
+        if self._marker is not None or self.state() == self.before:
+            return False
+        return not has_continued(type(self._bits)(), self._first_state, self._bits.state)
 
     def _set_sequence(self, sequence: Any) -> None:
         self._bits.__setstate__((self._bits.state, sequence))
 
-    def _has_continued(self) -> bool:
-        """Replays the stream from its state before the call, and returns whether it contains the
-        generator's next numbers. If it does, the call has not seeded the generator.
-        """
-        replay = type(self._bits)()
-        replay.state = self._bits.state
-        wanted = replay.random_raw(2)
-        replay.state = self._first_state
-        for _ in range(REPLAYED_BLOCKS):
-            block = replay.random_raw(BLOCK_NUMBERS)
-            if ((block[:-1] == wanted[0]) & (block[1:] == wanted[1])).any():
-                return True
-        return False
+
+def has_continued(bits: Any, first: Any, last: Any) -> bool:
+    """Replays a stream on a spare bit generator, and returns whether it leads from the first state
+    to the last. If it does, nobody has seeded the generator in between.
+    """
+    bits.state = last
+    wanted = bits.random_raw(2)
+    bits.state = first
+    for _ in range(REPLAYED_BLOCKS):
+        block = bits.random_raw(BLOCK_NUMBERS)
+        if ((block[:-1] == wanted[0]) & (block[1:] == wanted[1])).any():
+            return True
+    return False
 
 
 class GeneratorWatch(Watch):
@@ -164,94 +173,109 @@ class TorchWatch(Watch):
         return bool(self.generator.initial_seed() != self._seed)
 
 
-#: The module, class and watcher of each generator type. Subclasses may differ and are skipped.
-KINDS: tuple[tuple[str, str, type[Watch]], ...] = (
-    ("random", "Random", StandardWatch),
-    ("numpy.random", "RandomState", RandomStateWatch),
-    ("numpy.random", "Generator", GeneratorWatch),
-    ("numpy.random", "SeedSequence", SeedSequenceWatch),
-    ("torch", "Generator", TorchWatch),
-)
+WATCHES: dict[str | None, type[Watch]] = {
+    "random.Random": StandardWatch,
+    "numpy.random.RandomState": RandomStateWatch,
+    "numpy.random.Generator": GeneratorWatch,
+    "numpy.random.SeedSequence": SeedSequenceWatch,
+    "torch.Generator": TorchWatch,
+}
 
-#: The module, variable and display name of each global generator.
-GLOBAL_GENERATORS = (
-    ("random", "_inst", "random"),
-    ("numpy.random.mtrand", "_rand", "numpy.random"),
-    ("torch", "default_generator", "torch"),
-)
+
+def begin_watch(generator: Any) -> Watch | None:
+    """Failing to watch a generator never fails a call."""
+    with contextlib.suppress(Exception):
+        return WATCHES[generators.kind_of(generator)](generator)
+    return None
 
 
 class Draws:
-    """Reports each generator once per process. Failing to watch one never fails a call."""
+    """``find`` yields generators of modules by name. ``names`` are those in the user's code."""
 
-    def __init__(self, module: str) -> None:
-        self._module = module
+    def __init__(
+        self, find: Callable[[], Iterator[tuple[str, Any]]], names: Container[str]
+    ) -> None:
+        self._find, self._names = find, names
         self._calls = 0
         self._module_count = 0
-        self._generators: dict[str, tuple[Any, type[Watch]]] = {}
-        self._reported: set[str] = set()
+        self._generators: dict[str, Any] = {}
+        self._watches: dict[int, tuple[str, Watch]] = {}
+        self._reports: collections.Counter[str] = collections.Counter()
         self._digests: dict[str, str] = {}
 
     @contextlib.contextmanager
     def watching(self) -> Iterator[None]:
         self._calls += 1
-        watches = self._begin() if self._calls <= WATCHED_CALLS else {}
+        self._digests = {}
+        if self._calls <= WATCHED_CALLS:
+            self._watch_modules()
         try:
             yield
         finally:
-            for name, watch in watches.items():
+            watches, self._watches = self._watches, {}
+            for name, watch in watches.values():
                 with contextlib.suppress(Exception):
                     if not watch.end() and watch.state() != watch.before:
-                        self._reported.add(name)
-                        digest = hashlib.sha256(repr(watch.before).encode())
-                        self._digests[name] = digest.hexdigest()[:16]
+                        self.report(name, hashlib.sha256(repr(watch.before).encode()).hexdigest())
+
+    def watch(self, name: str, generator: Any) -> None:
+        """Watches a generator until the running call ends."""
+        if self._reports[name] >= REPORTS_MAX or id(generator) in self._watches:
+            return
+        watch = begin_watch(generator)
+        # Giving PyTorch the seed that it already has leaves no trace.
+        if watch and not (type(watch) is TorchWatch and "manual_seed" in self._names):
+            self._watches[id(generator)] = name, watch
+
+    def report(self, name: str, digest: str) -> None:
+        self._digests[name] = digest[:16]
 
     def take(self) -> dict[str, str]:
-        """Returns and clears the collected digests, by generator name."""
+        """Returns and clears the digests of the last call, by generator name."""
         digests, self._digests = self._digests, {}
+        self._reports.update(digests.keys())
         return digests
 
-    def _begin(self) -> dict[str, Watch]:
+    def _watch_modules(self) -> None:
         # The first call may have made generators, and any call may have imported some.
         if self._calls <= 2 or len(sys.modules) != self._module_count:
             self._module_count = len(sys.modules)
             with contextlib.suppress(Exception):
-                self._generators = _find_generators(self._module)
-        watches = {}
-        for name, (generator, kind) in self._generators.items():
-            if name not in self._reported:
-                with contextlib.suppress(Exception):
-                    watches[name] = kind(generator)
-        return watches
+                self._generators = dict(itertools.islice(self._find(), GENERATORS_MAX))
+        for name, generator in self._generators.items():
+            self.watch(name, generator)
 
 
-def _find_generators(own_module: str) -> dict[str, tuple[Any, type[Watch]]]:
-    kinds = {_loaded(module, name): kind for module, name, kind in KINDS}
-    # Look classes up by id, since a metaclass may make a class unhashable.
-    kind_of = {id(cls): kind for cls, kind in kinds.items() if cls is not None}
-    found: dict[int, tuple[str, Any]] = {}
-    for name, value in _candidates(own_module):
-        if id(type(value)) in kind_of and len(found) < GENERATORS_MAX:
-            found.setdefault(id(value), (name, value))
-    return {name: (value, kind_of[id(type(value))]) for name, value in found.values()}
-
-
-def _loaded(module: str, name: str) -> Any:
-    return getattr(sys.modules.get(module), "__dict__", {}).get(name)
-
-
-def _candidates(own_module: str) -> Iterator[tuple[str, Any]]:
-    for module_name, variable, label in GLOBAL_GENERATORS:
-        yield label, _loaded(module_name, variable)
+def module_variables(own_module: str) -> Iterator[tuple[str, Any]]:
     for module_name, module in list(sys.modules.items()):
         if type(module) is not types.ModuleType:
             continue
-        if module_name == own_module or _is_users(vars(module).get("__file__")):
-            for variable, value in list(vars(module).items()):
-                if not variable.startswith("__"):
-                    yield f"{module_name}.{variable}", value
-                    for key, member in itertools.islice(_members(value), MEMBERS_MAX):
-                        yield f"{module_name}.{variable}.{key}", member
+        is_users = _is_users(vars(module).get("__file__")) and not module_name.startswith("_acme.")
+        if module_name == own_module or (is_users and module_name != "__main__"):
+            yield from variables_of(module_name, vars(module))
+
+
+def variables_of(module_name: str, scope: dict[str, Any]) -> Iterator[tuple[str, Any]]:
+    for variable, value in list(scope.items()):
+        if not variable.startswith("__"):
+            yield f"{module_name}.{variable}", value
+
+
+def generators_in(level: list[tuple[str, Any]]) -> Iterator[tuple[str, Any]]:
+    """Yields the generators among these variables and inside their objects, the nearest first."""
+    seen = set()
+    for _ in range(DEPTH_MAX):
+        deeper: list[tuple[str, Any]] = []
+        for name, value in level:
+            if id(value) in seen:
+                continue
+            seen.add(id(value))
+            if generators.kind_of(value):
+                yield name, value
+            elif len(deeper) < SEARCHED_MAX:
+                found = itertools.islice(members(value), MEMBERS_MAX)
+                deeper += [(f"{name}.{key}", one) for key, one in found]
+        level = deeper
 
 
 def _is_users(path: object) -> bool:
@@ -259,12 +283,15 @@ def _is_users(path: object) -> bool:
     return isinstance(path, str) and not path.startswith(library) and "-packages/" not in path
 
 
-def _members(value: Any) -> Iterator[tuple[Any, Any]]:
+def members(value: Any) -> Iterator[tuple[Any, Any]]:
     """Yields a value's members without running user code, such as a lazy __getattr__."""
     kind = type(value)
     if kind is types.FunctionType:
         yield from enumerate(value.__defaults__ or ())
         yield from (value.__kwdefaults__ or {}).items()
+        for name, cell in zip(value.__code__.co_freevars, value.__closure__ or ()):
+            with contextlib.suppress(ValueError):
+                yield name, cell.cell_contents
     elif kind is list or kind is tuple:
         yield from enumerate(value)
     elif kind is dict:

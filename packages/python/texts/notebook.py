@@ -13,12 +13,14 @@ from typing import Any
 
 from . import archive, missing_names, pools, settings, source
 from .openers import after_import, remove_callbacks
+from .streams import Streams
 
 
 class Function:
     """Unpickles the function and arguments for each call, so calls cannot affect each other."""
 
-    def __init__(self, spec: dict[str, Any]) -> None:
+    def __init__(self, spec: dict[str, Any], streams: Streams) -> None:
+        self._streams = streams
         self._spec = spec["pickled"]
         self._name = spec["name"]
         #: The kernel's cell labels, such as ``Cell In[3]``, by file name.
@@ -43,6 +45,7 @@ class Function:
         for name in {one.rpartition(".")[0] for one in self._spec.get("modules", ())} - {""}:
             after_import(name, self._offer_submodules)
         self._archive.initialize()
+        self._streams.initialized = self._archive.variables
         self._archive.load({})
         # Reapply the kernel's settings, since importing user modules may have changed them. Skip
         # this if there is an initializer, whose changes take precedence.
@@ -57,6 +60,7 @@ class Function:
     def call(self, references: Mapping[str, str]) -> Any:
         function = source.Function(None, {"name": self._name})
         function._found, keywords = self._archive.load(references)
+        self._streams.add_copies(self._archive.generators)
         pools.current_call = self._spec, dict(references)
         args = [keywords.pop(name) for name in self._spec["positional"]]
         return function.call(*args, **keywords)

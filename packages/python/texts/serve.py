@@ -13,6 +13,7 @@ from __future__ import annotations
 import contextlib
 import faulthandler
 import functools
+import hashlib
 import importlib
 import json
 import math
@@ -28,8 +29,8 @@ from typing import Any
 
 from . import (
     debugger,
-    draws,
     fields,
+    generators,
     held,
     modules,
     native,
@@ -42,6 +43,7 @@ from . import (
 from .ending import TERMINATED, Ending
 from .import_time import ImportTime
 from .spare import Spare
+from .streams import Streams
 from .warned import Warned
 
 CAUSES_MAX = 5
@@ -122,9 +124,7 @@ class Answers:
         head: dict[str, Any] = {"outcome": "done", "isLast": False}
         try:
             body, head["buffers"], sent, kept = held.pickled(step(), calls.holds_arrays)
-            # Send the random generators' states only with a result, since only results are
-            # compared. A failed call's states go with the next result.
-            head["randomStates"] = (calls.draws and calls.draws.take()) or None
+            head["copiedStates"] = (calls.streams and calls.streams.draws.take()) or None
         except BaseException as error:
             sent, kept = [], []
             # The worker may want to replace a process that has run out of memory.
@@ -156,7 +156,7 @@ class Calls:
     def __init__(self, ending: Ending, answers: int) -> None:
         self._answers = answers
         self.reports: Any = None
-        self.draws: Any = None
+        self.streams: Any = None
         self.warned: Any = None
         #: Set if this process may serve further maps.
         self.reuse: Any = None
@@ -170,6 +170,7 @@ class Calls:
         self._ending = ending
         self._finder = modules.StoredModules({}, {})
         self._finder.listeners.append(self.import_time.note)
+        self._finder.listeners.append(lambda *code: self.streams and self.streams.note_code(*code))
         self._observer: Any = None
         #: A duplicate of stderr for markers, since a call may redirect the original.
         self._output = os.dup(2)
@@ -207,14 +208,15 @@ class Calls:
         module = self._set_up_imports(spec)
         in_kernel = spec.get("pickled", {}).get("versions", {})
         self.reports = observe.Reports(self._observer, self._finder, in_kernel, self._library)
-        self.draws = draws.Draws(module)
+        self.streams = Streams(module, spec)
         self.warned = Warned(spec.get("pickled", {}).get("warningFilters", ()))
         self._choose_function({**spec, "module": module})
         try:
-            if "text" in spec and "pickled" not in spec:
-                # Import directly, because `find` would wrongly advise naming the file on failure.
-                importlib.import_module(module)
-            self._function.find()
+            with self.streams.importing():
+                if "text" in spec and "pickled" not in spec:
+                    # Import directly, because on failure `find` would advise naming the file.
+                    importlib.import_module(module)
+                self._function.find()
         except SystemExit as error:
             message = (
                 f"{spec.get('filename', module)} called sys.exit({error.code!r}) while it was "
@@ -233,7 +235,7 @@ class Calls:
         if self.notebook is not None:
             self.notebook.close()
         self.warned.close()
-        self._function = self.notebook = self.draws = self.warned = None
+        self._function = self.notebook = self.streams = self.warned = None
         self._pickles = []
         reason: str | None = self.reuse.reset(spec, self.reports.modules)
         return reason
@@ -254,7 +256,7 @@ class Calls:
         if "pickled" in spec:
             from . import notebook, pickled, pickler
 
-            self.notebook = notebook.Function(spec)
+            self.notebook = notebook.Function(spec, self.streams)
             stored = pickled.Results(results, pickler.dumps, spec.get("rank")).stored
         else:
             stored = results.stored
@@ -290,13 +292,22 @@ class Calls:
         # Unpickle for each call, so that modifying an argument does not affect other calls.
         values = [pickle.loads(one[0], buffers=map(bytearray, one[1:])) for one in pickles]
         count = len(values) - len(head["keywords"])
+        if self.notebook is not None:
+            values[0][generators.REPEAT] = str(head["repeat"])
         self._variables.publish(head["environment"])
         self.reports.begin()
         os.chdir(self._folder)
         keywords = {name: values[count + at] for at, name in enumerate(head["keywords"])}
-        with _awaiting_signal(self._ending), self.draws.watching(), self.warned.watching():
+        streams = self.streams.calling(lambda: self._key(head, pickles, values))
+        with _awaiting_signal(self._ending), streams, self.warned.watching():
             value = self._function.call(*values[:count], **keywords)
         return self._stored(value, self._form)
+
+    def _key(self, head: dict[str, Any], pickles: list[Sequence[bytes]], values: list[Any]) -> str:
+        if self.notebook is not None:
+            return generators.call_key(values[0])
+        digests = [hashlib.sha256(b"".join(one)).hexdigest() for one in pickles]
+        return generators.digest([digests, head["keywords"], head["repeat"]])
 
 
 @contextlib.contextmanager

@@ -45,6 +45,7 @@ export {
   withCurrentModules,
 } from "./functions/stored-code.js";
 export type { EncodeOptions } from "./functions/write-functions.js";
+export { type FoundGenerator, findGenerators } from "./inspect/generators.js";
 export { moduleNameOf, outlineModule } from "./inspect/outline.js";
 export { defaultedParameter, type Parameter, parametersOf } from "./inspect/parameters.js";
 export { serializeLimits } from "./limits.js";

@@ -16,6 +16,10 @@ export const serializeLimits = {
   laidOutFields: 128,
   /** Arrays up to this length are checked for named properties key by key. */
   inspectedArrayLength: 1000,
+  /** How many functions and objects are searched for random generators, the nearest first. */
+  searchedForGenerators: 100,
+  /** How much of a generator's state is compared. A Mersenne Twister has 625 numbers. */
+  generatorStateNumbers: 2_000,
   /** Captured data beyond this draws a warning: it belongs in an argument or a scatter. */
   captureWarnBytes: 1024 * 1024,
   /** Captured data beyond this is refused. */

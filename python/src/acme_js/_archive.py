@@ -40,8 +40,9 @@ _CLASSES = Call(getattr, pickler.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_ID")
 class Archive:
     """Writes a map's archive. Only large buffers, not pickles, are reused from earlier maps."""
 
-    def __init__(self, found: Fingerprints, folder: str, syncs: bool) -> None:
+    def __init__(self, found: Fingerprints, folder: str, syncs: bool, generators: list[Any]) -> None:
         self.found = found
+        self._generators = generators
         #: The ids of the fingerprinted definitions, which belong in a call's ``__main__``.
         self.fingerprinted = set(found.definitions)
         self.stand_ins: dict[int, Any] = {}
@@ -73,7 +74,8 @@ class Archive:
             self._zipped = zipped
             process = _Layer(self, initializer)
             whole = {"function": function, "arguments": arguments, "classes": classes}
-            shared = _Layer(self, whole, [process])
+            # Listed here, a generator is found by workers however deep it is in an argument.
+            shared = _Layer(self, {**whole, "generators": self._generators}, [process])
             self._add("process", process)
             self._add("shared", shared)
             self._add_values(own, references, [process, shared])

@@ -12,7 +12,6 @@ Hashing a pickle would not work: its bytes depend on comments, cell names and th
 from __future__ import annotations
 
 import collections
-import copyreg
 import dataclasses
 import datetime
 import dis
@@ -29,25 +28,19 @@ import cloudpickle
 import numpy
 
 from acme_js import _arrays, _bytecode, _caches, _libraries, _omegaconf
+from acme_js._fields import Field, attributes_of, entries_of, reduced_fields
 from acme_js._modules import UsersModules
-from acme_js._programs import definitions
+from acme_js._programs import definitions, generators
 
 #: Hexadecimal digits of a fingerprint.
 DIGITS = 32
 #: The depth and number of attributes recorded per map, so that errors can name what changed.
 DETAIL_DEPTH = 4
 DETAILS_MAX = 5000
-#: The entries of a longer list or dict are not named.
-DETAIL_ENTRIES = 100
 
-#: Attributes that do not affect the behaviour of a class, module or object.
-_INCIDENTAL = {"__doc__", "__firstlineno__", "__static_attributes__", "__file__"}
 #: Docstrings and type hints count only for code that mentions one of these.
 _READS_DOCSTRINGS = {"__doc__", "getdoc", "model_json_schema"}
 _READS_HINTS = {"__annotations__", "annotation", "get_annotations", "get_type_hints"}
-
-#: The step from an object to one of its parts, such as ``.rate`` or ``[0]``, and that part.
-Field = tuple[str, Any]
 
 
 @dataclasses.dataclass
@@ -57,6 +50,7 @@ class Fingerprint:
     marks: dict[int, str]
     #: The class of an object in it whose state format 2 compared only in part.
     extended: str | None
+    generators: dict[int, tuple[str, Any]]
 
 
 class Fingerprints:
@@ -94,7 +88,8 @@ class Fingerprints:
         self.restored: set[str] = set()
         #: The size in bytes of each captured variable, by name.
         self.sizes: dict[str, int] = {}
-        self.generators: set[str] = set()
+        #: The random generators in each argument that has any, by the argument's id.
+        self.generators: dict[int, dict[int, tuple[str, Any]]] = {}
         self.writable_files: set[str] = set()
         #: Short digests by attribute path, for each code part or argument digest.
         self.details: dict[str, dict[str, str]] = {}
@@ -125,7 +120,9 @@ class Fingerprints:
             self.details[digest] = {**walk.details[name], "": type(value).__name__}
         if walk.extended:
             self.extended[digest] = walk.extended[name]
-        return Fingerprint(digest, walk.marks, walk.extended.get(name))
+        if walk.generators:
+            self.generators[id(value)] = walk.generators
+        return Fingerprint(digest, walk.marks, walk.extended.get(name), walk.generators)
 
     def of_definition(self, value: Any) -> Fingerprint:
         """Fingerprints a function or class together with everything that it uses."""
@@ -133,7 +130,8 @@ class Fingerprints:
             walk = _Walk(self, collections.deque())
             parts = sorted(walk.parts({getattr(value, "__name__", ""): value}).items())
             digest, extended = joined(map(str, parts)), min(walk.extended.values(), default=None)
-            self._definitions[id(value)] = Fingerprint(digest, walk.marks, extended)
+            whole = Fingerprint(digest, walk.marks, extended, walk.generators)
+            self._definitions[id(value)] = whole
         return self._definitions[id(value)]
 
     def names(self) -> list[str]:
@@ -211,6 +209,8 @@ class _Walk:
         self.marks: dict[int, str] = {}
         self.details: dict[str, dict[str, str]] = {}
         self.extended: dict[str, str] = {}
+        #: The random generators with their names, by id.
+        self.generators: dict[int, tuple[str, Any]] = {}
         self._name = ""
         self._path: list[str] = []
         #: How many of the enclosing objects are sets, and how many are library objects.
@@ -232,11 +232,13 @@ class _Walk:
         try:
             return self._digest(value)
         except Exception as error:
-            place = name + "".join(self._path[:DETAIL_DEPTH]).partition("?")[0]
             raise TypeError(
-                f"{place} cannot be sent to the workers ({error}): make it inside the function, "
-                "or once for each process with initializer="
+                f"{self._place()} cannot be sent to the workers ({error}): make it inside the "
+                "function, or once for each process with initializer="
             ) from error
+
+    def _place(self) -> str:
+        return self._name + "".join(self._path[:DETAIL_DEPTH]).partition("?")[0]
 
     def _field(self, step: str, value: Any) -> str:
         """Hashes a child object. ``step`` is its path segment, or ``?`` if it has no name."""
@@ -287,7 +289,7 @@ class _Walk:
         if kind in (list, tuple) and definitions.PLAIN.issuperset(map(type, value)):
             return [self._plain(value)]
         if kind in (list, tuple, dict):
-            return self._fields(_entries(value))
+            return self._fields(entries_of(value))
         if kind in (set, frozenset):
             self._sets += 1
             pieces = sorted(self._field("?", one) for one in value)
@@ -339,6 +341,7 @@ class _Walk:
         if self._pending is None:
             whole = found.of_definition(value)
             self._outer.append(whole.marks)
+            self.generators.update(whole.generators)
             if whole.extended:
                 self.extended.setdefault(self._name, whole.extended)
             self._twins.setdefault(likeness, dict(found.code._twins.get(likeness, {})))
@@ -354,7 +357,7 @@ class _Walk:
             members.pop("__annotations__", None)
         # The order of methods is ignored, but that of data is visible through `vars(Settings)`.
         order = [k for k, one in members.items() if k[:1] != "_" and not hasattr(one, "__get__")]
-        pieces = [*order, *self._fields(_attributes(dict(sorted(members.items()))))]
+        pieces = [*order, *self._fields(attributes_of(dict(sorted(members.items()))))]
         if isinstance(value, type):
             family = (type(value), value.__bases__, definitions.virtual_subclasses(value))
             pieces.append(self._field("?", family))
@@ -382,19 +385,19 @@ class _Walk:
         kind: Any = type(value)
         if issubclass(kind, property):
             yield "?", (kind, value.fget, value.fset, value.fdel)
-            yield from _attributes(getattr(value, "__dict__", {}))
+            yield from attributes_of(getattr(value, "__dict__", {}))
         elif definitions.is_own_member(value):
             yield "?", kind
-            yield from _attributes(definitions.members_of(value))
+            yield from attributes_of(definitions.members_of(value))
         elif reduced := definitions.reduce_machinery(value):
-            yield from _reduced_fields(value, reduced)
+            yield from reduced_fields(value, reduced)
         elif home := _libraries.home_of(value):
             self._found.imported[id(value)] = value
             yield "?", home
         elif self._found.resolves_configs and (config := _omegaconf.resolved(value)):
             self._found.has_resolved_configs = True
             yield "?", config[0]
-            yield from _entries(config[1])
+            yield from entries_of(config[1])
         else:
             yield from self._state(value)
 
@@ -405,15 +408,15 @@ class _Walk:
             self.extended.setdefault(self._name, type(value).__name__)
         if state is not None:
             yield "?", type(value)
-            yield from _attributes(state)
+            yield from attributes_of(state)
         if not replaces_pickle:
             yield from self._pickled(value)
-        yield from _attributes(further)
+        yield from attributes_of(further)
 
     def _pickled(self, value: Any) -> Iterator[Field]:
         kind: Any = type(value)
-        if kind.__name__ in ("Generator", "RandomState", "Random"):
-            self._found.generators.add(self._name)
+        if generators.kind_of(value):
+            self.generators[id(value)] = self._place(), value
         if home := self._found.users_modules.home_of(value):
             self._found.restored.add(f"{home[0].__name__}.{home[1]}")
             yield "?", home
@@ -423,7 +426,7 @@ class _Walk:
         self._found.has_emptied_caches |= emptied is not reduced
         if isinstance(value, (set, frozenset)) and len(reduced[1]) > 1:
             self.extended.setdefault(self._name, kind.__name__)
-        yield from _reduced_fields(value, emptied)
+        yield from reduced_fields(value, emptied)
 
 
 def has_identity(value: Any) -> bool:
@@ -440,43 +443,6 @@ def has_identity(value: Any) -> bool:
     # Frozen dataclasses are often compared with `is`, and a tensor's hash is its id.
     is_tensor = issubclass(kind, getattr(sys.modules.get("torch"), "Tensor", ()))
     return is_tensor or hasattr(kind, "__dataclass_fields__")
-
-
-def _reduced_fields(value: Any, reduced: Any) -> Iterator[Field]:
-    if isinstance(reduced, str):
-        yield "?", (getattr(value, "__module__", None), reduced)
-        return
-    padded: Any = (*reduced, None, None, None)
-    make, args, state, items, entries = padded[:5]
-    if isinstance(value, (set, frozenset)) and make is type(value):
-        args = (set(value), args) if len(args) > 1 else set(value)
-    yield "?", (make, args, list(items or ()))
-    yield from _entries(dict(entries)) if entries else ()
-    has_slots = make is vars(copyreg)["__newobj__"] and not hasattr(type(value), "__setstate__")
-    if has_slots and type(state) is tuple:
-        state = {**(state[0] or {}), **state[1]}
-    if type(state) is dict and all(type(name) is str for name in state):
-        yield from _attributes(_caches.without_caches(value, state))
-    elif state is not None:
-        yield "?", state
-
-
-def _attributes(state: Mapping[str, Any]) -> Iterator[Field]:
-    for name, value in state.items():
-        if name not in _INCIDENTAL:
-            yield name if name.startswith(("[", "?")) else f".{name}", value
-
-
-def _entries(collection: Any) -> Iterator[Field]:
-    is_dict = type(collection) is dict
-    is_short = len(collection) <= DETAIL_ENTRIES
-    if is_dict:
-        yield "?", tuple(collection)
-        if not is_short:
-            yield "?", tuple(collection.values())
-            return
-    for key, value in collection.items() if is_dict else enumerate(collection):
-        yield f"[{key!r}]" if is_short and type(key) in (str, int) else "?", value
 
 
 def _module_name(value: Any) -> str:

@@ -17,6 +17,7 @@ import numpy
 
 from acme_js._arguments import Calls
 from acme_js._fingerprint import Fingerprints
+from acme_js._objects import PickledMap
 from acme_js._programs import definitions
 
 
@@ -24,14 +25,15 @@ class LocalCalls:
     """Calls the notebook's own functions and classes, with data copied as for a worker.
 
     Without ``isolates`` only the arguments are copied, and a call may change the notebook's
-    variables. ``found`` has the fingerprints of the function and arguments, if they can be pickled.
+    variables. ``pickled`` is None if the function or the arguments cannot be pickled.
     """
 
     def __init__(
-        self, function: Callable[..., Any], calls: Calls, found: Fingerprints | None, isolates: bool
+        self, function: Callable[..., Any], calls: Calls, pickled: PickledMap | None, isolates: bool
     ) -> None:
         self._function, self._calls = function, calls
-        self._found, self._isolates = found or Fingerprints(), isolates
+        self._pickled, self._isolates = pickled, isolates
+        self._found = pickled.found if pickled else Fingerprints()
         #: How long the last call took.
         self.seconds = 0.0
 
@@ -67,7 +69,10 @@ class LocalCalls:
                 assign(copied(value))
             args, keywords = self._calls.arguments(position)
             function = copied(self._function) if self._isolates else self._function
-            yield function, ([*map(copied, args)], {k: copied(one) for k, one in keywords.items()})
+            arguments = [*map(copied, args)], {k: copied(one) for k, one in keywords.items()}
+            if self._pickled is not None:
+                self._pickled.start_streams(position, memo)
+            yield function, arguments
 
     def _stays(self, value: Any) -> bool:
         if isinstance(value, numpy.ndarray) and not value.flags.writeable:

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     import pandas
     import xarray
 
+    from acme_js._generators import Children
     from acme_js._objects import PickledMap
 
 #: Options that are ignored when no files are written, as in ACME.
@@ -61,6 +62,7 @@ class ParallelMap:
     """The number of calls."""
     results_container: str | None
     """The path of the HDF5 file with all results, once the map has been computed."""
+    _splits_generators = True
 
     def __init__(self, func: Callable[..., Any], /, *args: Any, **keywords: Any) -> None:
         if not callable(func):
@@ -84,6 +86,8 @@ class ParallelMap:
         #: All options of the last computation, for ``config``.
         self._used_options = self._options
         self._seed = _new_seed()
+        #: What the last computation has taken from random generators, for ``debug()``.
+        self._children: Children | None = None
 
     def compute(self, debug: bool = False, **options: Any) -> Any:
         """Runs the calls that have no result yet, and returns the paths of the results.
@@ -272,19 +276,26 @@ class ParallelMap:
                 "the earlier function: make a new ParallelMap for the new one"
             )
 
-    def _pickled(self, calls: Calls, given: dict[str, Any], connection: Connection) -> PickledMap:
+    def _pickled(
+        self, calls: Calls, given: dict[str, Any], connection: Connection, is_here: bool = False
+    ) -> PickledMap:
+        from acme_js._generators import earlier_children, rewound
         from acme_js._objects import PickledMap
         from acme_js._programs import program
 
-        pickled = PickledMap(self.func, self._name, calls, _initializer(given))
-        if pickled.found.users_modules.are_outdated():
-            pickled = PickledMap(self.func, self._name, calls, _initializer(given))
-        pickled.request["pickled"]["warningFilters"] = program("warned").filters()
         place = self._place(given)
-        # A folder that does not exist yet holds no run of an earlier release.
         folder = place.get("outputDir")
-        if folder and os.path.exists(os.path.abspath(os.path.expanduser(folder))):
-            pickled.continue_from(connection.ask({"op": "stored", **place}, Display()))
+        earlier = earlier_children(folder, self._name) or (self._children if is_here else None)
+        with rewound(earlier):
+            pickled = PickledMap(self.func, self._name, calls, _initializer(given))
+            if pickled.found.users_modules.are_outdated():
+                pickled = PickledMap(self.func, self._name, calls, _initializer(given))
+            if self._splits_generators:
+                pickled.split_generators(earlier)
+            pickled.request["pickled"]["warningFilters"] = program("warned").filters()
+            # A folder that does not exist yet holds no run of an earlier release.
+            if folder and os.path.exists(os.path.abspath(os.path.expanduser(folder))):
+                pickled.continue_from(connection.ask({"op": "stored", **place}, Display()))
         return pickled
 
     def _place(self, given: dict[str, Any]) -> dict[str, Any]:
@@ -328,6 +339,8 @@ class ParallelMap:
                 with contextlib.suppress(AcmeError):
                     connection.ask({"op": "interrupt"}, display)
                 raise
+            if pickled.generators is not None:
+                self._children = pickled.generators.take(place["folder"], self._name)
             run = place["folder"] and Run(place["folder"], place["name"])
             options.update({"outputDir": run.folder} if run else {})
             kept = ("write_worker_results", "seed", *OF_CODE)
@@ -393,20 +406,20 @@ class ParallelMap:
         calls = self._calls if options.get("write_worker_results", True) else self._with_task_ids()
         seed = self._seed if options.get("seed") is None else options["seed"]
         request = {"op": "variables", "count": calls.count, "seed": seed, **self._place(options)}
-        found = None
+        pickled = None
         with _pool.borrowed() as connection:
             # A map that cannot be pickled can still run in this process.
             with contextlib.suppress(TypeError):
-                pickled = self._pickled(calls, options, connection)
-                found, request["map"] = pickled.found, pickled.request
+                pickled = self._pickled(calls, options, connection, is_here=True)
+                request["map"] = pickled.request
             variables = connection.ask(request, Display())
-        for text in pickled.module_warnings if found else ():
+        for text in pickled.module_warnings if pickled else ():
             warn(text)
         positions = _chosen(variables, options.get("redo")) if position is None else [position]
         initializer, args = _initializer(options)
         if initializer is not None:
             initializer(*args)
-        local = LocalCalls(self.func, calls, found, isolates=position is not None)
+        local = LocalCalls(self.func, calls, pickled, isolates=position is not None)
         values = []
         for at in positions:
             values.append(local.call(at, variables[at]))

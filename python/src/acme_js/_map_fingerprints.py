@@ -37,8 +37,6 @@ class MapFingerprints:
         #: For each parameter, the literal or the fingerprint of each of its values.
         self.references: dict[str, list[str]] = {k: [] for k in sorted(definition.calls.columns)}
         shared = self._refer_to_shared()
-        #: The names of the variables and shared arguments that hold a random generator.
-        self.shared_generators = set(found.generators)
         self._refer_to_own(shared)
         self._refer_to_uncounted()
 

@@ -2,7 +2,8 @@
 
 - Code and inputs that match by that release's rules keep their results. Format 1 is that of 0.3.0.
   Format 2, of 0.4.0, is today's with fewer caches left out.
-- Up to 0.5.0, an OmegaConf config counted by its pickle, also in today's format.
+- Up to 0.5.0, an OmegaConf config counted by its pickle, also in today's format, and maps did not
+  advance random generators.
 - An object whose state that release compared only in part matches nothing, since the results may
   already be stale.
 - While the code is unchanged, calls go on without the settings that the release did not send, so
@@ -17,6 +18,7 @@ from typing import Any, NamedTuple
 
 from acme_js import _fingerprint_0_3
 from acme_js._fingerprint import Fingerprints
+from acme_js._generators import with_states
 from acme_js._map_fingerprints import MapFingerprints, Settings
 from acme_js._programs import program
 
@@ -37,16 +39,24 @@ class Migration(NamedTuple):
 
 
 def migrate(
-    stored: dict[str, Any] | None, now: MapFingerprints, settings: Settings
+    stored: dict[str, Any] | None,
+    now: MapFingerprints,
+    settings: Settings,
+    states: list[tuple[Any, Any]],
 ) -> Migration | None:
-    """Returns None unless ``stored``, the function in the run folder, goes back to a release."""
+    """Returns None unless ``stored``, the function in the run folder, goes back to a release.
+
+    ``states`` has each generator that earlier maps have advanced, with its state from before.
+    """
     if stored is None:
         return None
     unresolved = now
-    if now.found.has_resolved_configs:
-        unresolved = MapFingerprints(now.definition, Fingerprints(resolves_configs=False))
+    states = [] if "streams" in stored else states
+    if now.found.has_resolved_configs or states:
+        with with_states(states):
+            unresolved = MapFingerprints(now.definition, Fingerprints(resolves_configs=False))
     if (began := _format_of_results(stored)) == FORMAT:
-        return None if unresolved is now else _with_pickled_configs(stored, unresolved, settings)
+        return None if unresolved is now else _from_0_5(stored, unresolved, settings)
     parts, references = _former_fingerprints(stored, unresolved, began)
     sent = {k: one for k, one in settings.items() if _was_sent(k, one, began)}
     left_out = now.setting_parts({k: one for k, one in settings.items() if k not in sent})
@@ -67,7 +77,7 @@ def migrate(
     return Migration(used, former, {"isSameCode": is_same, "format": began}, warnings)
 
 
-def _with_pickled_configs(
+def _from_0_5(
     stored: dict[str, Any], old: MapFingerprints, settings: Settings
 ) -> Migration:
     former: dict[str, Any] = {"references": old.references}

@@ -11,10 +11,11 @@ from acme_js._archive import Archive
 from acme_js._arguments import Calls
 from acme_js._differences import differences, module_differences
 from acme_js._fingerprint import Fingerprints
+from acme_js._generators import Children, SharedGenerators, key_of_call
 from acme_js._labels import describe_arguments
 from acme_js._map_fingerprints import MapDefinition, MapFingerprints, Settings
 from acme_js._migration import FORMAT, migrate
-from acme_js._programs import program
+from acme_js._programs import generators, program
 
 #: A captured variable larger than this causes a warning.
 CAPTURED_BYTES = 100_000_000
@@ -28,14 +29,10 @@ class PickledMap:
     ) -> None:
         self.found = found = Fingerprints()
         self._map = MapFingerprints(MapDefinition(function, name, calls, initializer), found)
+        #: None if calls get plain copies of generators, as joblib's do.
+        self.generators: SharedGenerators | None = None
         #: The warnings to show before the first call.
         self.warnings: list[str] = []
-        if self._map.shared_generators and calls.count > 1:
-            self.warnings.append(
-                f"every call gets the random generator in {min(self._map.shared_generators)} in "
-                "the same state, and draws the same numbers: make one in the function, from "
-                'os.environ["ACME_SEED"]'
-            )
         self._settings = self._read_settings()
         self.module_warnings = list(module_differences(found, initializer[0]))
         self.warnings += [*self.module_warnings, *differences(found, initializer[0])]
@@ -87,9 +84,23 @@ class PickledMap:
     def _parts(self) -> dict[str, str]:
         return {**self._map.code_parts, **self._map.setting_parts(self._settings)}
 
+    def split_generators(self, earlier: Children | None) -> None:
+        """Gives each call its own stream of the generators that it shares with others."""
+        self.generators = SharedGenerators(self._map, earlier)
+        names = [name for name, *_ in self.generators.split]
+        self._pickled["streams"] = {"mapNumber": self.generators.map_number, "generators": names}
+
+    def start_streams(self, position: int, copies: dict[int, Any]) -> None:
+        """Does for a call in this process what a worker does. ``copies`` is by original's id."""
+        for _, original, root, _ in self.generators.split if self.generators else ():
+            if copies.get(id(original), original) is not original:
+                key = key_of_call(self._map.references, position % self._map.definition.calls.count)
+                generators.start_stream(copies[id(original)], root, key)
+
     def continue_from(self, stored: dict[str, Any] | None) -> None:
         """Adds what is needed to resume a run that an earlier release began."""
-        migration = migrate(stored, self._map, self._settings)
+        states = self.generators.without_maps if self.generators else []
+        migration = migrate(stored, self._map, self._settings, states)
         if migration is None:
             return
         self._settings = migration.settings
@@ -101,7 +112,8 @@ class PickledMap:
 
     def write(self, folder: str, syncs: bool) -> None:
         function, _, calls, initializer = self._map.definition
-        archive = Archive(self.found, folder, syncs)
+        shared = [*self.generators.split, *self.generators.watched] if self.generators else []
+        archive = Archive(self.found, folder, syncs, shared)
         files = archive.write((function, initializer), calls, self._map.references, self._settings)
         self._pickled.update(folder=folder, files=files)
 

@@ -23,5 +23,6 @@ def program(name: str) -> Any:
 
 
 definitions = program("definitions")
+generators = program("generators")
 lost_state = program("lost_state")
 pickler = program("pickler")

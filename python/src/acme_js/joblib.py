@@ -194,6 +194,9 @@ class AcmeBackend(ParallelBackendBase):
 class _BlockMap(ParallelMap):
     """A map that shares its display and its batch jobs with the others of its block."""
 
+    #: With joblib's own backends, each call gets a copy in the same state.
+    _splits_generators = False
+
     def __init__(self, display: SeriesDisplay, /, *args: Any, **keywords: Any) -> None:
         super().__init__(*args, **keywords)
         self._display = display
@@ -201,8 +204,8 @@ class _BlockMap(ParallelMap):
     def _submit(self, op: str, calls: Any, given: Any, options: Any, on_value: Any = None) -> Any:
         return super()._submit(op, calls, given, {**options, "keepsJobs": True}, on_value)
 
-    def _pickled(self, *args: Any) -> Any:
-        pickled = super()._pickled(*args)
+    def _pickled(self, *args: Any, **keywords: Any) -> Any:
+        pickled = super()._pickled(*args, **keywords)
         # With joblib's own backends, such an array is a common way to return results.
         for name in pickled.found.writable_files:
             raise TypeError(

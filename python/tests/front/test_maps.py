@@ -196,9 +196,9 @@ class Maps(unittest.TestCase):
         first, second = pmap.compute(write_worker_results=False)
         self.assertEqual(len({*first, *second}), 6)
 
-    def test_a_large_global_and_a_shared_generator_are_named(self):
-        large, generator = np.zeros(101_000_000, "u1"), np.random.default_rng(1)
+    def test_a_large_global_is_named(self):
+        large = np.zeros(101_000_000, "u1")
         with warnings.catch_warnings(record=True) as caught:
-            ParallelMap(lambda i: large[i] + generator.random(), [0, 1]).plan()
+            ParallelMap(lambda i: large[i], [0, 1]).plan()
         texts = " ".join(str(one.message) for one in caught)
-        self.assertRegex(texts, r"generator in generator.*variable large \(101 MB\)")
+        self.assertRegex(texts, r"variable large \(101 MB\)")

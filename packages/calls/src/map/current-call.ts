@@ -24,6 +24,8 @@ export interface ContextRules extends LogRules {
   /** Folder of the results; null where there is none. */
   readonly outputDir: string | null;
   readonly gracePeriodMs?: number | undefined;
+  /** For a Python function, each call's `repeat` by its number. Missing entries are 0. */
+  readonly repeats?: readonly number[] | undefined;
 }
 
 interface CallInfo {
@@ -79,6 +81,11 @@ export class CurrentCall implements ProgramContext {
 
   get seed31(): number {
     return seed31Of(this.#rules.seed, this.taskId);
+  }
+
+  get repeat(): number | undefined {
+    const { repeats } = this.#rules;
+    return repeats && (repeats[this.taskId] ?? 0);
   }
 
   get outputDir(): string | undefined {

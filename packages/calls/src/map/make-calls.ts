@@ -4,6 +4,7 @@
 
 import { hostname } from "node:os";
 import { isAcmeError } from "@acme/protocol";
+import type { CallUsage } from "@acme/runs";
 import {
   type ArrayHolder,
   assertSameRun,
@@ -35,6 +36,7 @@ import {
   type Measured,
   reportOrThrow,
 } from "./calls-report.js";
+import { watchGenerators } from "./copied-generators.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { ScriptWatch, type SubmittedScripts } from "./edited-scripts.js";
 import type { WatchRules } from "./session-watch.js";
@@ -133,6 +135,7 @@ class TaskCalls {
   readonly #queue: CallQueue;
   readonly #store: ResultStore | undefined;
   readonly #watch: TaskWatch | undefined;
+  readonly #watchGenerators;
   /** Calls whose results are written but not yet durable. They are reported only after a flush. */
   #unflushed: { readonly at: number; readonly logTail: string }[] = [];
   #elapsedMs = 0;
@@ -155,6 +158,7 @@ class TaskCalls {
     this.#store = store;
     const isJavaScript = job.python === undefined && job.watch?.command === undefined;
     this.#watch = job.watch && new TaskWatch(job.watch, { isJavaScript });
+    if (job.measures === "thread") this.#watchGenerators = () => watchGenerators(job.fn, shared);
     const { context = defaultContext, timeLimitMs, declared, calls: layout } = job;
     const mayHoldArrays = store?.takesHeldArrays;
     this.#queue = new CallQueue(rows, {
@@ -203,6 +207,7 @@ class TaskCalls {
         value = isPromise(storedResult) ? await storedResult : storedResult;
         if (value !== undefined) usage = "found";
         else {
+          const draws = this.#watchGenerators?.();
           value = this.#invoke(queued);
           if (python === "process") value = this.#flushWhile(value);
           // Awaiting lets the call's microtasks run, so that their output is shown too.
@@ -212,7 +217,9 @@ class TaskCalls {
           if (scripts?.hasOverlapped(call)) throw new Error("a script was edited during the call");
           call.files?.succeed(this.#returnedValue(value));
           if (measures === "thread") usage = threadUsage(threadCpuMs() - startCpuMs, call.usage);
-          else if (measures || call.usage?.randomStates || call.usage?.importMs) usage = call.usage;
+          else if (measures || call.usage?.copiedStates || call.usage?.importMs) usage = call.usage;
+          const copiedStates = draws?.();
+          if (copiedStates) usage = { ...(usage as CallUsage | undefined), copiedStates };
           value = this.#storeResult(call, value, rows.length);
           if (isPromise(value)) value = await value;
           this.#unflushed.push({ at: this.report.values.length, logTail: call.logTail });

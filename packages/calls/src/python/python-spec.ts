@@ -47,7 +47,8 @@ export function buildCallRequest(
   const args = "pickled" in spec.served ? positional.slice(-1) : positional;
   const environment = callEnvironment(context);
   const keywords = { ...spec.keywords, ...callKeywords };
-  return { args, keywords, environment, holdsArrays: context.holdArrays !== undefined };
+  const { repeat = context.seed, holdArrays } = context;
+  return { args, keywords, environment, repeat, holdsArrays: holdArrays !== undefined };
 }
 
 /** Returns the environment variables that identify a call. */

@@ -258,12 +258,12 @@ class SlotProcess {
       return value;
     } finally {
       this.#warnOfMismatches();
-      const { usage, randomStates, importMs: inCallMs } = this.#python;
+      const { usage, copiedStates, importMs: inCallMs } = this.#python;
       const importMs =
         inCallMs === undefined || this.#reads ? 0 : inCallMs + (context.setUpMs ?? 0);
       context.usage = {
         ...(await this.#meter.stop(usage)),
-        ...(randomStates && { randomStates }),
+        ...(copiedStates && { copiedStates }),
         ...(importMs > 0 && { importMs }),
       };
       const finish = () => {

@@ -50,6 +50,7 @@ export {
   MapError,
   type MapFailure,
   OtherUsersRunError,
+  RepeatedDrawsError,
   RunDetachedError,
 } from "./errors/map-errors.js";
 export type { CallArguments, One, Whole, WholeArguments } from "./inputs/argument-types.js";

@@ -93,6 +93,8 @@ interface CallProcessOptions {
 interface Call {
   readonly args: readonly unknown[];
   readonly keywords: Readonly<Record<string, unknown>>;
+  /** How many earlier calls of the map have equal arguments. It varies the call's random streams. */
+  readonly repeat?: number | undefined;
   /** The environment variables to set for the call. */
   readonly environment: Readonly<Record<string, string>>;
   /** Large arrays of the result may stay in Python; see {@link CallProcess.held}. */
@@ -134,7 +136,7 @@ export class CallProcess {
   /** The resource usage reported in the last answer. */
   usage: ProcessUsage | undefined;
   /** Digests of the random states that calls drew from, by generator, as reported in the last answer. */
-  randomStates: Readonly<Record<string, string>> | undefined;
+  copiedStates: Readonly<Record<string, string>> | undefined;
   /** The categories of the warnings that the last call showed. Undefined if it showed none, or crashed. */
   warned: readonly string[] | undefined;
   /** How long the last request spent on imports. Undefined if the process has imported little. */
@@ -263,7 +265,7 @@ export class CallProcess {
     );
   }
 
-  #encode({ args, keywords, environment, holdsArrays = false }: Call) {
+  #encode({ args, keywords, environment, repeat = 0, holdsArrays = false }: Call) {
     const keywordEntries = Object.entries(keywords).filter(([, value]) => value !== undefined);
     const values = [...args, ...keywordEntries.map(([, value]) => value)];
     // Skip objects that the previous call also received, since shared arguments may be large.
@@ -278,6 +280,7 @@ export class CallProcess {
       pieces,
       keywords: keywordEntries.map(([name]) => name),
       environment,
+      repeat,
       holdsArrays,
     };
     return { head, pieces: pickles.flat() };
@@ -321,11 +324,11 @@ export class CallProcess {
     this.#output.next();
     const [head, body] = splitPieces(this.#answers.shift() ?? (await this.#nextMessage()));
     const answer = parseJson(head);
-    const { outcome, buffers, usage, randomStates, warned, files, ms, isLast } = answer;
+    const { outcome, buffers, usage, copiedStates, warned, files, ms, isLast } = answer;
     this.importMs = answer.importMs ?? undefined;
     this.isDueToReuse = answer.isDueToReuse === true;
     this.usage = usage;
-    this.randomStates = randomStates ?? undefined;
+    this.copiedStates = copiedStates ?? undefined;
     this.warned = warned ?? undefined;
     this.durationMs = ms;
     this.hasMoreAnswers = !isLast;

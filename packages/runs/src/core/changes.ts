@@ -77,6 +77,8 @@ function valueChange(
   const newState = now[2];
   const doubt = (reason: string): Change => ({ verdict: "doubtful", reason });
   if (kind === "interpreter") return doubt(`the interpreter was ${oldState}, and is ${newState}`);
+  if (kind === "streams")
+    return doubt(`an earlier version of acme gave calls copies of the random generator ${name}`);
   if (kind === "program") return doubt(`${name} was ${oldState}, and is ${newState}`);
   if (kind === "result") {
     if (newState === noRun) return doubt(`the run ${shown(parseRead(name).folder)} is gone`);

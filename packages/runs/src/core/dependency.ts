@@ -38,6 +38,7 @@ export type NamesKind = "listing" | "glob";
  * - `program`: the file that the submitting program's PATH gives for a name.
  * - `search`: the folders of a variable such as PYTHONPATH in the submitting program.
  * - `interpreter`: the Python or Node that runs the function.
+ * - `streams`: whether calls get random streams of their own; empty if they got copies of the named generator.
  * - `result`: a result or another part of another run; see `run-reads.ts`.
  */
 export type ValueKind =
@@ -52,6 +53,7 @@ export type ValueKind =
   | "program"
   | "search"
   | "interpreter"
+  | "streams"
   | "result";
 
 export type FileDependency = readonly [kind: FileKind, path: string, state: FileVersion];

@@ -57,6 +57,8 @@ export interface Evidence {
   readonly today: Today;
   /** The variables that the map's scripts name, and its interpreter, as they are today. */
   readonly settings: readonly ValueDependency[];
+  /** A random generator of which the calls of a revision without `streams` had copies. */
+  readonly copiedGenerator?: string | undefined;
   /** The files that a snapshot would have today. Undefined if there are too many. */
   listing(): Listing | undefined;
   readonly cwd: string;

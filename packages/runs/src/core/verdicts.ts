@@ -307,15 +307,16 @@ export class Verdicts {
     ]);
   }
 
-  /** The variables that the same scripts name today but not then, when they were not set. */
+  /** What the same code has today but not then: variables that were not set, and random streams. */
   #newSettings(revision: number): readonly Dependency[] {
     return getOrInsert(this.#lists, `new ${revision}`, () => {
       const known = this.#recordOf(revision)?.settings.map(keyOf);
-      return this.#evidence.settings.flatMap(([kind, name]): Dependency[] =>
-        kind === "variable" && known?.includes(`${kind} ${name}`) === false
-          ? [[kind, name, ""]]
-          : [],
-      );
+      const { settings, copiedGenerator } = this.#evidence;
+      return settings.flatMap(([kind, name]): Dependency[] => {
+        if (known?.includes(`${kind} ${name}`) !== false) return [];
+        if (kind === "streams" && copiedGenerator) return [[kind, copiedGenerator, ""]];
+        return kind === "variable" ? [[kind, name, ""]] : [];
+      });
     });
   }
 

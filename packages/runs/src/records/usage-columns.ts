@@ -7,7 +7,9 @@ export interface CallUsage {
   readonly peakBytes?: number | undefined;
   /** Set for a JavaScript function, whose figures are its thread's CPU time and the whole worker's peak memory. */
   readonly inThread?: true | undefined;
-  /** For a Python function, digests of the states of the random generators that it used without seeding them. */
+  /** Digests of the states from which the call has advanced its copies of random generators, by name. */
+  readonly copiedStates?: Readonly<Record<string, string>> | undefined;
+  /** What version 0.5.0 and earlier stored instead, also of generators that calls now get streams of. */
   readonly randomStates?: Readonly<Record<string, string>> | undefined;
   /** How long a Python call has waited for large packages in a process that is not reused. Not stored. */
   readonly importMs?: number | undefined;

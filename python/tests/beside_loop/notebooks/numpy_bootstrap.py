@@ -1,4 +1,4 @@
-"""Spawned seeds, and a generator object that starts each call in the same state."""
+"""Spawned seeds, and a sample that the notebook's generator has drawn."""
 
 import numpy as np
 
@@ -8,12 +8,11 @@ sample = rng.normal(size=50)
 
 def work(seed):
     means = np.random.default_rng(seed).choice(sample, (20, 50)).mean(axis=1)
-    return np.percentile(means, [5, 95]), rng.random()
+    return np.percentile(means, [5, 95])
 
 
 inputs = np.random.SeedSequence(1).spawn(2)
-expected_warning = "(?i)generator"
 # %% use
 print(rng, inputs[0].generate_state(2), np.random.rand())
 # %% change
-rng.random()
+sample = rng.normal(size=50)

@@ -10,9 +10,10 @@ import {
 } from "@acme/calls";
 import { TurnLoop } from "@acme/comm";
 import { mapOfKey } from "@acme/protocol";
-import { type CallUsage, otherTaskId, taskIdAt, type WrittenResult } from "@acme/runs";
+import { otherTaskId, taskIdAt, type WrittenResult } from "@acme/runs";
 import { callName, formatWalltime, sizeText, spellingFor } from "@acme/runtime/text";
 import type { Client } from "../../client.js";
+import { getPythonInfo } from "../../python/python-function.js";
 import type { BatchJobs } from "../../target.js";
 import {
   type CallSize,
@@ -28,7 +29,12 @@ import {
   validate,
 } from "../core/state.js";
 import { step } from "../core/step.js";
-import { type CallKilledError, getErrorCode, type MapFailure } from "../errors/map-errors.js";
+import {
+  type CallKilledError,
+  getErrorCode,
+  type MapFailure,
+  RepeatedDrawsError,
+} from "../errors/map-errors.js";
 import { hasPerCallSizes } from "../inputs/call-requests.js";
 import type { CallArgs, InputChunk } from "../inputs/call-source.js";
 import { allArguments } from "../inputs/inputs.js";
@@ -95,8 +101,8 @@ export class CallDispatcher {
   #sender: CallSender | undefined;
   #loop: TurnLoop<MapEvent, MapOutbox> | undefined;
   #nextIndex = 0;
-  /** Set if the calls were cancelled because a script was edited and not restored. */
-  #editError: ScriptEditedError | undefined;
+  /** Why the calls were cancelled: a script was edited and not restored, or they repeat random numbers. */
+  #stopError: ScriptEditedError | RepeatedDrawsError | undefined;
   readonly #fullDisk: FullDiskGuard | undefined;
 
   constructor(parts: RunParts) {
@@ -153,12 +159,15 @@ export class CallDispatcher {
       return { index, status: "done", attempts: 0, payload: { value } };
     });
     this.#deliver(done);
+    if (this.#stopError === undefined) return;
+    this.#folder?.setWaitReason(this.#stopError.message);
+    throw this.#stopError;
   }
 
   /**
    * Runs the core and carries out its actions until the map ends.
    *
-   * @throws ScriptEditedError, DiskFullError
+   * @throws ScriptEditedError, DiskFullError, RepeatedDrawsError
    */
   async run(client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
     const task = await this.#buildTask(client, signal);
@@ -191,9 +200,12 @@ export class CallDispatcher {
             for (const retry of out.retries) this.#onRetry(retry);
             if (out.outcomes.length > 0) this.#deliver(out.outcomes);
             if (out.pull > 0) source.read(out.pull, this.#onInputs).catch(reject);
-            const cause = this.#fullDisk?.error ?? this.#editError;
-            if (out.end === "cancelled" && cause !== undefined) reject(cause);
-            else if (out.end !== null) resolve(out.end);
+            if (out.end === null) return;
+            const cause = this.#fullDisk?.error ?? this.#stopError;
+            // The last call may be the one that repeats another.
+            const hasFailed = out.end === "cancelled" || cause instanceof RepeatedDrawsError;
+            if (hasFailed && cause !== undefined) reject(cause);
+            else resolve(out.end);
           },
           onCrash: reject,
         });
@@ -204,7 +216,7 @@ export class CallDispatcher {
     } finally {
       signal.removeEventListener("abort", cancel);
       unwatch?.();
-      this.#folder?.setWaitReason(this.#editError?.message);
+      this.#folder?.setWaitReason(this.#stopError?.message);
       this.#loop?.stop();
       await this.#sender?.close();
       await source.close();
@@ -236,13 +248,13 @@ export class CallDispatcher {
         if (text === undefined) this.#printer.print("the edit was undone: calls resume");
         else this.#printer.print(text, "WARNING");
       },
-      onTimeout: (path) => this.#stopForEdit(path),
+      onTimeout: (path) => this.#stop(new ScriptEditedError(path)),
     });
   }
 
-  #stopForEdit(path: string): void {
-    this.#editError ??= new ScriptEditedError(path);
-    adaptErrorToFrontend(this.#editError, this.#definition.options.advice);
+  #stop(error: ScriptEditedError | RepeatedDrawsError): void {
+    this.#stopError ??= error;
+    adaptErrorToFrontend(error, this.#definition.options.advice);
     this.#loop?.post({ type: "cancel" });
   }
 
@@ -260,7 +272,8 @@ export class CallDispatcher {
       // A worker timed out waiting for an edit to be undone; it may have started waiting under an earlier
       // coordinator. Stop the run without failing its calls.
       if (event.type === "task-failed" && event.fault.code === "SCRIPT_EDITED") {
-        this.#stopForEdit(((event.fault.payload as FailedCall).error as ScriptEditedError).path);
+        const { path } = (event.fault.payload as FailedCall).error as ScriptEditedError;
+        this.#stop(new ScriptEditedError(path));
       }
       if (event.type === "task-ended" && this.#fullDisk) this.#fullDisk.pass(event).catch(onFatal);
       else this.#loop?.post(event);
@@ -355,15 +368,13 @@ export class CallDispatcher {
     }
   }
 
-  /** Warns immediately if calls draw the same random numbers, since the remaining calls would do so too. */
-  #warnOfRepeatedRandomNumbers(index: number, { randomStates }: CallUsage): void {
-    if (randomStates === undefined || this.#warnedKinds.has("draws")) return;
-    const id = this.#folder ? taskIdAt(this.#folder.calls, index) : index;
-    const text = this.usages.draws.warning(id, randomStates);
-    if (text === undefined) return;
-    this.#warnedKinds.add("draws");
-    this.#folder?.warn(text);
-    this.#printer.warnOfResults(text);
+  /** Results stay stored, so the same calls fail a resumed map too. */
+  #stopIfDrawsRepeat(): void {
+    const { repeat } = this.usages.draws;
+    if (repeat === undefined || this.#stopError !== undefined) return;
+    const calls = makeCallsFormatter(this.#arrayIndices, this.#folder?.calls)(repeat.ids);
+    const isPython = getPythonInfo(this.#definition.fn) !== undefined;
+    this.#stop(new RepeatedDrawsError(repeat.generator, calls, isPython));
   }
 
   /** Passes a chunk of inputs to the core, separating the calls that finished in an earlier session. */
@@ -405,6 +416,7 @@ export class CallDispatcher {
     const results = outcomes.map((one) =>
       one.status === "done" ? this.#recordSuccess(one) : this.#recordFailure(one),
     );
+    this.#stopIfDrawsRepeat();
     this.#onResults(results);
     this.#printer.update();
     const { done, failed, resumed, total } = this.#report;
@@ -462,7 +474,6 @@ export class CallDispatcher {
     this.#countWarnings(index, attempts === 0 ? this.#folder?.keptEntry(index)?.warned : warned);
     const { importMs = 0, ...measured } = (usage !== "found" && usage) || {};
     this.#report.importMs = Math.max(this.#report.importMs, importMs);
-    this.#warnOfRepeatedRandomNumbers(index, measured);
     if (this.#folder !== undefined) {
       const written = value as WrittenResult;
       const { worker, host, jobId: job } = where ?? {};

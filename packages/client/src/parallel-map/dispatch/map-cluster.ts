@@ -61,6 +61,7 @@ import { builtinValuesFor } from "../rerun/call-files.js";
 import { getStoredModules } from "../rerun/stored-code.js";
 import type { SessionFiles } from "../session/session-files.js";
 import { functionOnDask, jobInProcess, storingJob } from "./python-route.js";
+import { repeatCounts } from "./repeat-counts.js";
 import { submittedScripts } from "./script-edits.js";
 
 /** Executes the tasks into which the map core (the state machine in `core/step.ts`) batches calls. */
@@ -146,15 +147,21 @@ interface ResultLocation {
   readonly files: Pick<SessionFiles, "record" | "rules" | "sources">;
 }
 
-/** Builds the task of a map. The user's function is bound into the task, so that workers load it only once. */
+/**
+ * Builds the task of a map. The user's function is bound into the task, so that workers load it only once.
+ *
+ * @param knownRepeats - the result of `repeatCounts`, if `fn` only stands for a Python function
+ */
 export async function buildMapTask(
   definition: MapDefinition,
   folder: ResultLocation | undefined,
+  knownRepeats?: readonly number[],
 ): Promise<MapTask> {
   const { fn, inputs, options, isHere = false, cwd = process.cwd() } = definition;
   const { output = "files", ranks, timeLimitMs } = options;
   const { layout } = storageRules(options);
   const name = folder?.paths.name ?? fileNameOf(fn);
+  const idOf = (index: number) => (folder === undefined ? index : taskIdAt(folder.calls, index));
   const context = buildContextRules(definition, folder, name);
   const isPython = getPythonInfo(fn) !== undefined;
   const isOnDask = isPython && typeof options.python !== "string";
@@ -176,7 +183,7 @@ export async function buildMapTask(
   const job: CallJob = {
     ...callFields,
     ...limits,
-    context,
+    context: { ...context, repeats: isPython ? await repeatCounts(inputs, idOf) : knownRepeats },
     ...(!isUnmeasured && { measures: isFunction ? "thread" : "process" }),
     ...(scripts && { scripts }),
     ...(definition.coordinator && { notesBegun: true }),
@@ -198,7 +205,6 @@ export async function buildMapTask(
     name,
     (definition.coordinator?.id ?? randomUUID()).replaceAll("-", ""),
   );
-  const idOf = (index: number) => (folder === undefined ? index : taskIdAt(folder.calls, index));
   const placement = taskOptions(definition, changesCwd || (isFunction && sharesGpus(definition)));
   const limitsOf = inputs.requests && ((index: number) => limitsOfCall(definition, index));
   const batchMark = definition.coordinator ? `s${folder?.session}` : "";

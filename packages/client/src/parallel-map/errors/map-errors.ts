@@ -249,3 +249,25 @@ export class OtherUsersRunError extends AcmeError {
     this.owner = owner;
   }
 }
+
+/** Thrown when calls have drawn the same random numbers from their copies of a generator that cannot be split. */
+export class RepeatedDrawsError extends AcmeError {
+  readonly code = "REPEATED_DRAWS";
+  /** The variable or argument that holds the generator. */
+  readonly generator: string;
+
+  constructor(generator: string, calls: string, isPython: boolean) {
+    const remedy = isPython
+      ? 'make it, or the object that holds it, in the function from the seed int(os.environ["ACME_SEED"]), ' +
+        "or draw before the map and pass the numbers as arguments. If all calls should draw the same " +
+        "numbers, let each use a copy.deepcopy() of the object"
+      : "make the generator in the function from getTaskContext().seed, or draw before the map and pass " +
+        "the numbers as arguments";
+    super(
+      (spell) =>
+        `${calls} drew the same random numbers, each from its own copy of the generator '${generator}': ` +
+        `${remedy}. Stored results then need ${spell("resume: { update: true }", "--update")}`,
+    );
+    this.generator = generator;
+  }
+}

@@ -14,7 +14,7 @@ export class CallUsages extends UsageColumns {
   override set(id: number, call: MeasuredCall = {}): void {
     super.set(id, call);
     this.kills.done(id);
-    this.draws.set(id, call.randomStates);
+    this.draws.add(id, call.copiedStates);
     this.#inJobs ||= Boolean(call.job);
   }
 

@@ -40,8 +40,9 @@ export async function adoptEarlierResults(
     .flatMap(([kind, path]): ValueDependency[] =>
       kind === "software" ? [[kind, path, softwareVersion(path)]] : [],
     );
+  const adopted = evidence.settings.filter(([kind]) => kind !== "streams");
   const settings = new Map(
-    [...evidence.settings, ...software, ...(await scriptVariables(storedRun))].map((entry) => [
+    [...adopted, ...software, ...(await scriptVariables(storedRun))].map((entry) => [
       entry[1],
       entry,
     ]),

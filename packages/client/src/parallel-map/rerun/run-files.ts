@@ -21,6 +21,7 @@ import {
   type ResultInfo,
   readObservations,
   rerunLimits,
+  type StoredResult,
   type StoredRun,
   statOf,
   taskIdAt,
@@ -31,6 +32,7 @@ import type { MapInFolder } from "../options/compute-options.js";
 import { arrayFacts } from "./array-facts.js";
 import { displayPath, type NeededFiles } from "./call-files.js";
 import { type CodeFiles, hashedFiles } from "./code-files.js";
+import { copiedGenerator } from "./copied-generators.js";
 import { adoptEarlierResults } from "./earlier-results.js";
 import { linesAfterCalls } from "./ended-calls.js";
 import { ModuleEdits } from "./module-edits.js";
@@ -44,7 +46,7 @@ interface FilesRequest {
   readonly map: MapInFolder;
   readonly storedRun: StoredRun;
   readonly calls: MatchedCalls;
-  readonly results: ReadonlyMap<number, ResultInfo>;
+  readonly results: ReadonlyMap<number, ResultInfo & Partial<StoredResult>>;
   readonly record: FileRecord;
   readonly code: CodeFiles;
   /** The latest time at which any call of the run may have been running. */
@@ -164,6 +166,7 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
     isProgramAsPlanned: (name, revision) =>
       isProgramAsPlanned(name, settings, record.revisions.get(revision)),
     settings: settings.entries,
+    copiedGenerator: copiedGenerator(map, request.results),
     listing() {
       nearby ??= { listing: listNearby(nearbyRoots(map, code.folders), { paths, cwd, isIgnored }) };
       return nearby.listing;

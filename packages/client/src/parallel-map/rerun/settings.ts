@@ -9,6 +9,7 @@ import { commandSpec } from "../../command/command.js";
 import { getPythonInfo } from "../../python/python-function.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { displayPath } from "./call-files.js";
+import { hasStreams } from "./copied-generators.js";
 import { detectLanguage, readScriptText } from "./follow-scripts.js";
 import type { ScriptText } from "./mentioned-files.js";
 import { withoutComments } from "./script-languages.js";
@@ -49,6 +50,7 @@ export function mapSettings(map: MapInFolder, scripts: readonly string[]): MapSe
       typeof options.python === "string" ? describePython(options.python, cwd) : undefined;
     const interpreter = getPythonInfo(fn) === undefined ? `Node ${process.versions.node}` : python;
     const entries: ValueDependency[] = interpreter ? [["interpreter", "", interpreter]] : [];
+    if (hasStreams(map)) entries.push(["streams", "", "own"]);
     return { entries: [...entries, ...searchEntries(cwd)], searchPath: ownPath };
   }
   const texts = commandTexts(spec, scripts);

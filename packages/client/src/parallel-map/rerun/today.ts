@@ -43,6 +43,7 @@ export function lookAtToday(sources: TodaySources): Today {
   const values = new Map<string, string | undefined>();
   const readValue: Today["value"] = (kind, name) => {
     if (kind === "variable") return variableState(name);
+    if (kind === "streams") return "own";
     if (kind === "result") return runParts.get(name);
     if (kind === "module") return storedModules?.get(name) ?? survey.hashOf(name) ?? "";
     if (kind === "interpreter" || kind === "search")

@@ -10,6 +10,7 @@ import {
   NoRunError,
   RunState,
   type StoredRun,
+  taskIdAt,
   type WhichRun,
   workingFolder,
 } from "@acme/runs";
@@ -21,6 +22,7 @@ import { findInterpreter } from "../../python/interpreter.js";
 import { getPickled, getPythonInfo } from "../../python/python-function.js";
 import { buildMapTask } from "../dispatch/map-cluster.js";
 import { buildPythonSpec } from "../dispatch/python-route.js";
+import { repeatCounts } from "../dispatch/repeat-counts.js";
 import { OtherUsersRunError } from "../errors/map-errors.js";
 import { adaptErrorToFrontend } from "../report/advice.js";
 import { stackText } from "../report/failure-text.js";
@@ -91,7 +93,9 @@ export async function debugCall(
     ranks: commandSpec(run.fn)?.ranks ?? run.options.ranks,
   } as const;
   const definition = { fn, inputs: run.inputs, options: taskOptions, isHere: true };
-  const { task, shared, limitsOf } = await buildMapTask(definition, undefined);
+  const idOf = (at: number) => taskIdAt(storedRun.calls, at);
+  const repeats = getPythonInfo(run.fn) && (await repeatCounts(run.inputs, idOf));
+  const { task, shared, limitsOf } = await buildMapTask(definition, undefined, repeats);
   try {
     const batch = { attempt, rows: [[id, ...row] as const], limits: limitsOf?.(position) };
     const [value] = (await task(batch, ...(shared as never[]))).values;

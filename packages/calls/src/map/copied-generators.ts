@@ -1,0 +1,45 @@
+// Notices a JavaScript call that advances its executor's copy of a seeded random generator. The map compares
+// the states from which calls have started: equal ones mean equal numbers.
+import { createHash } from "node:crypto";
+import type { CallUsage } from "@acme/runs";
+import { orElse } from "@acme/runtime/values";
+import { type FoundGenerator, findGenerators } from "@acme/serialize";
+import { callLimits } from "../limits.js";
+
+const watched = new WeakMap<object, { calls: number; generators: readonly FoundGenerator[] }>();
+/** One report of each copy is enough, since later calls go on from where it has got to. */
+const reported = new WeakSet<object>();
+
+/** Returns the function to call when the call has ended, or undefined if there is nothing to watch. */
+export function watchGenerators(
+  fn: object,
+  shared: readonly unknown[],
+): (() => CallUsage["copiedStates"]) | undefined {
+  const watch = watched.get(fn) ?? { calls: 0, generators: [] };
+  watched.set(fn, watch);
+  if (++watch.calls > callLimits.callsWithWatchedGenerators) return undefined;
+  // The second call may have other copies of the arguments, or a generator that the first has made.
+  if (watch.calls <= 2) watch.generators = orElse(() => findGenerators(fn, shared), []);
+  const unreported = watch.generators.filter(({ owner }) => !reported.has(owner));
+  if (unreported.length === 0) return undefined;
+  const starts = unreported.map((one) => [one, orElse(one.state, [])] as const);
+  return () => {
+    const states: Record<string, string> = {};
+    for (const [{ name, owner, counts, state }, before] of starts) {
+      if (reported.has(owner) || !hasAdvanced(before, orElse(state, []), counts)) continue;
+      reported.add(owner);
+      states[name] ??= createHash("sha256").update(before.join()).digest("hex").slice(0, 16);
+    }
+    return Object.keys(states).length === 0 ? undefined : states;
+  };
+}
+
+/** A cache that has grown, a counter, and a variable or buffer that was blank are no generators. */
+function hasAdvanced(before: readonly number[], after: readonly number[], counts: boolean) {
+  if (before.length !== after.length) return false;
+  const changed = before.flatMap((one, at) =>
+    Object.is(one, after[at]) ? [] : { from: one, by: (after[at] as number) - one },
+  );
+  if (changed.every(({ from }) => from === 0)) return false;
+  return changed.some(({ by }) => counts || !Number.isInteger(by) || Math.abs(by) > 1);
+}

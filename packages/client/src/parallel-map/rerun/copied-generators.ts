@@ -1,0 +1,24 @@
+// Finds out whether results of version 0.5.0 or earlier may have drawn from copies of one generator, of which
+// calls now get streams of their own.
+import type { StoredResult } from "@acme/runs";
+import { getPickled, getPythonInfo } from "../../python/python-function.js";
+import type { MapInFolder } from "../options/compute-options.js";
+import { RepeatedDraws } from "../report/repeated-draws.js";
+
+/** False for joblib's calls, on Dask's workers, and for a function that an earlier version has pickled. */
+export function hasStreams({ fn, options }: MapInFolder): boolean {
+  if (getPythonInfo(fn) === undefined || typeof options.python !== "string") return false;
+  const pickled = getPickled(fn);
+  return pickled === undefined || pickled.streams !== undefined;
+}
+
+/** Returns the generator's name. Those versions recorded only draws from the generators of modules. */
+export function copiedGenerator(
+  map: MapInFolder,
+  results: ReadonlyMap<number, Partial<StoredResult>>,
+): string | undefined {
+  if (!hasStreams(map) || results.size < 2) return undefined;
+  const draws = new RepeatedDraws();
+  for (const [id, { entry }] of results) draws.add(id, entry?.randomStates);
+  return draws.repeat?.generator ?? getPickled(map.fn)?.streams?.generators[0];
+}

@@ -1,0 +1,101 @@
+"""Reads, sets and splits the state of the random generators of ``random``, NumPy and PyTorch.
+
+The kernel and workers share this. A generator is always changed in place, because other objects
+and bound methods such as ``rng.normal`` refer to it.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import sys
+from collections.abc import Mapping
+from typing import Any
+
+#: The module of each class. Subclasses may keep further state, and are not known.
+MODULES = {
+    "random": ("Random",),
+    "numpy.random": ("RandomState", "Generator", "SeedSequence"),
+    "torch": ("Generator",),
+}
+#: Among a call's references, the number of earlier calls with equal arguments.
+REPEAT = "(repeat)"
+
+_NAMES = {name for names in MODULES.values() for name in names}
+
+
+def loaded(module: str, name: str) -> Any:
+    return getattr(sys.modules.get(module), "__dict__", {}).get(name)
+
+
+def kind_of(value: Any) -> str | None:
+    """Returns a name such as ``torch.Generator``, or None if the value is no generator."""
+    kind = type(value)
+    if kind.__name__ in _NAMES:
+        for module in MODULES:
+            if loaded(module, kind.__name__) is kind:
+                return f"{module}.{kind.__name__}"
+    return None
+
+
+def can_split(value: Any) -> bool:
+    """A seed sequence is a seed, with which calls may want to draw the same numbers."""
+    return kind_of(value) not in (None, "numpy.random.SeedSequence")
+
+
+def state_of(generator: Any) -> Any:
+    kind = kind_of(generator)
+    if kind == "numpy.random.Generator":
+        return generator.bit_generator.state
+    if kind == "numpy.random.RandomState":
+        return generator.get_state(legacy=False)
+    return generator.get_state() if kind == "torch.Generator" else generator.getstate()
+
+
+def set_state(generator: Any, state: Any) -> None:
+    kind = kind_of(generator)
+    if kind == "numpy.random.Generator":
+        generator.bit_generator.state = state
+    elif kind == "random.Random":
+        generator.setstate(state)
+    else:
+        generator.set_state(state)
+
+
+def digest_of(generator: Any) -> str:
+    return digest(state_of(generator))
+
+
+def digest(value: Any) -> str:
+    text = json.dumps(value, sort_keys=True, default=lambda array: array.tolist())
+    return hashlib.sha256(text.encode()).hexdigest()[:32]
+
+
+def advance(generator: Any) -> None:
+    if kind_of(generator) == "torch.Generator":
+        sys.modules["torch"].rand(1, generator=generator, device=generator.device)
+    else:
+        generator.random()
+
+
+def call_key(references: Mapping[str, str]) -> str:
+    """Identifies a call of a notebook's function by its arguments."""
+    return digest(dict(references))
+
+
+def start_stream(generator: Any, root: str, key: str) -> None:
+    """Seeds a generator for the call with this key. ``root`` is the digest of its parent."""
+    seed = int(digest([root, key]), 16)
+    kind = kind_of(generator)
+    if kind == "random.Random":
+        generator.seed(seed)
+    elif kind == "torch.Generator":
+        generator.manual_seed(seed % 2**63)
+    elif kind == "numpy.random.Generator":
+        # Setting the state would keep the seed sequence, from which `spawn` makes its children.
+        bits = generator.bit_generator
+        type(bits).__init__(bits, seed)
+    elif type(generator._bit_generator).__name__ == "MT19937":
+        generator.seed([seed >> shift & 0xFFFFFFFF for shift in range(0, 128, 32)])
+    else:
+        generator.set_state(state_of(type(generator)(type(generator._bit_generator)(seed))))

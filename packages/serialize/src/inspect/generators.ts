@@ -1,0 +1,113 @@
+// Finds the seeded random generators that a function can reach, and reads their state.
+//
+// JavaScript has no standard generator, so one is recognized by its code: a function without parameters that
+// does a generator's arithmetic. Its state is the numbers in its variables, and in `this` if it uses that.
+import { types } from "node:util";
+import { serializeLimits } from "../limits.js";
+import { isNativeText } from "./builtins.js";
+import { inspectFunction, valueIn } from "./inspector.js";
+
+export interface FoundGenerator {
+  /** The variable through which the function uses it. */
+  readonly name: string;
+  /** The closure or object that has the state. */
+  readonly owner: object;
+  /** Whether its state is a mere counter, as in `Math.sin(seed++)`. */
+  readonly counts: boolean;
+  state(): number[];
+}
+
+interface Reached {
+  readonly name: string;
+  readonly value: unknown;
+  /** The object of which the value is a member. */
+  readonly holder?: object;
+  /** The words of the code that has led here. Only members with such names are followed. */
+  readonly words: ReadonlySet<string>;
+}
+
+const arithmetic = />>>|Math\.(?:imul|sin)\(|[*%]\s*(?:0x[\da-f]{4,}|\d{5,})|\d{5,}n?\s*\*/i;
+const seeding = /[^\w$](?:(?:re|set_?|init_?)?seed|srand|setState|reset)\s*\(/i;
+
+const textOf = (fn: object): string => Function.prototype.toString.call(fn);
+const wordsOf = (text: string): Set<string> => new Set(text.match(/[A-Za-z_$][\w$]*/g));
+const isInspectable = (value: unknown): value is object =>
+  Object(value) === value && !types.isProxy(value);
+
+/** Returns none if the function may seed a generator itself, since its calls then equal those of a loop. */
+export function findGenerators(fn: object, args: readonly unknown[] = []): FoundGenerator[] {
+  const words = wordsOf(textOf(fn));
+  const queue: Reached[] = [fn, ...args].map((value, at) => {
+    return { name: at === 0 ? "the function" : "an argument", value, words };
+  });
+  const seen = new Set<unknown>();
+  const found: (FoundGenerator & { readonly variables: readonly string[] })[] = [];
+  let otherCode = "";
+  for (const one of queue) {
+    const { value, holder } = one;
+    if (!isInspectable(value) || seen.has(value)) continue;
+    if (seen.add(value).size > serializeLimits.searchedForGenerators) break;
+    const text = typeof value === "function" ? textOf(value) : "";
+    queue.push(...membersOf(value, one));
+    if (text === "" || isNativeText(text) || text.startsWith("class")) continue;
+    const own = wordsOf(text);
+    const variables = variablesOf(value, own);
+    const self = own.has("this") ? holder : undefined;
+    if ((value as () => unknown).length === 0 && arithmetic.test(text)) {
+      const state = () => numbersIn([self, ...variablesOf(value, own).values()]);
+      const counts = text.includes("Math.sin(");
+      const names = [...variables.keys()];
+      found.push({ name: one.name, owner: self ?? value, counts, state, variables: names });
+      if (value !== fn) continue;
+    } else otherCode += `${text.slice(text.indexOf("("))}\n`;
+    // Messages name the variable of the mapped function, and not one inside a library.
+    for (const [name, next] of variables)
+      queue.push({ name: value === fn ? name : one.name, value: next, words: own });
+    if (self !== undefined) queue.push(...membersOf(self, { ...one, words: own }));
+  }
+  if (seeding.test(otherCode)) return [];
+  const assigned = new Set(otherCode.match(/(?<!(?:const|let|var) |[.\w$])[\w$]+(?=\s*=[^=>])/g));
+  return found.filter(({ variables }) => !variables.some((name) => assigned.has(name)));
+}
+
+/** Getters are never run. */
+function* membersOf(holder: object, { name, words }: Reached): Generator<Reached> {
+  for (const word of words) {
+    let from: object | null = holder;
+    while (isInspectable(from) && !Object.hasOwn(from, word)) from = Object.getPrototypeOf(from);
+    const value: unknown =
+      isInspectable(from) && Object.getOwnPropertyDescriptor(from, word)?.value;
+    if (isInspectable(value)) yield { name, value, holder, words };
+  }
+}
+
+/** The present values of the captured variables that have one of these names. */
+function variablesOf(fn: object, words: ReadonlySet<string>): Map<string, unknown> {
+  const variables = new Map<string, unknown>();
+  for (const scope of inspectFunction(fn).scopes) {
+    if (scope.kind === "Global") continue;
+    for (const word of words) {
+      if (!variables.has(word) && Object.hasOwn(scope.variables, word))
+        variables.set(word, valueIn(scope, word));
+    }
+  }
+  return variables;
+}
+
+function numbersIn(values: readonly unknown[]): number[] {
+  const numbers: number[] = [];
+  const queue = new Set<object>([values]);
+  for (const holder of queue) {
+    const room = serializeLimits.generatorStateNumbers - numbers.length - queue.size;
+    if (room <= 0) break;
+    const isList = Array.isArray(holder) || types.isTypedArray(holder);
+    const members: Iterable<unknown> = isList
+      ? holder.slice(0, room)
+      : Object.values(Object.getOwnPropertyDescriptors(holder)).map(({ value }) => value);
+    for (const one of members) {
+      if (typeof one === "number" || typeof one === "bigint") numbers.push(Number(one));
+      else if (typeof one === "object" && isInspectable(one)) queue.add(one);
+    }
+  }
+  return numbers;
+}
