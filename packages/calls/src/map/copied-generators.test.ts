@@ -2,8 +2,8 @@
 import { expect, it } from "vitest";
 import { watchGenerators } from "./copied-generators.js";
 
-function statesOf(fn: (x: number) => unknown) {
-  const end = watchGenerators(fn, []);
+function statesOf(fn: (x: number) => unknown, job = { fn }) {
+  const end = watchGenerators(job, []);
   fn(7);
   return end?.();
 }
@@ -35,10 +35,11 @@ it.each([
 ])("copies of a generator in %s report the same state, once", (_, make) => {
   const using = (random: () => number) => (x: number) => x + random();
   const [first, second] = [using(make()), using(make())];
-  const states = statesOf(first);
-  expect(Object.keys(states ?? {})).toEqual(["random"]);
+  const job = { fn: first };
+  const states = statesOf(first, job);
+  expect(Object.keys(states ?? {})).toEqual([expect.stringMatching(/^random/)]);
   expect(statesOf(second)).toEqual(states);
-  expect(statesOf(first)).toBeUndefined();
+  expect(statesOf(first, job)).toBeUndefined();
 });
 
 it("reports neither a seeded or unused generator, nor a cache or a counter", () => {

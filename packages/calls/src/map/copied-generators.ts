@@ -6,20 +6,27 @@ import { orElse } from "@acme/runtime/values";
 import { type FoundGenerator, findGenerators } from "@acme/serialize";
 import { callLimits } from "../limits.js";
 
-const watched = new WeakMap<object, { calls: number; generators: readonly FoundGenerator[] }>();
-/** One report of each copy is enough, since later calls go on from where it has got to. */
-const reported = new WeakSet<object>();
+interface Watch {
+  calls: number;
+  generators: readonly FoundGenerator[];
+  /** One report of each copy is enough, since later calls go on from where it has got to. */
+  readonly reported: WeakSet<object>;
+}
+
+/** By the job of a map, since an imported function stays the same object from map to map. */
+const watches = new WeakMap<object, Watch>();
 
 /** Returns the function to call when the call has ended, or undefined if there is nothing to watch. */
 export function watchGenerators(
-  fn: object,
+  job: { readonly fn: object },
   shared: readonly unknown[],
 ): (() => CallUsage["copiedStates"]) | undefined {
-  const watch = watched.get(fn) ?? { calls: 0, generators: [] };
-  watched.set(fn, watch);
+  const watch = watches.get(job) ?? { calls: 0, generators: [], reported: new WeakSet() };
+  watches.set(job, watch);
+  const { reported } = watch;
   if (++watch.calls > callLimits.callsWithWatchedGenerators) return undefined;
   // The second call may have other copies of the arguments, or a generator that the first has made.
-  if (watch.calls <= 2) watch.generators = orElse(() => findGenerators(fn, shared), []);
+  if (watch.calls <= 2) watch.generators = orElse(() => findGenerators(job.fn, shared), []);
   const unreported = watch.generators.filter(({ owner }) => !reported.has(owner));
   if (unreported.length === 0) return undefined;
   const starts = unreported.map((one) => [one, orElse(one.state, [])] as const);

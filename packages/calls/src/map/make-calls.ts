@@ -158,7 +158,7 @@ class TaskCalls {
     this.#store = store;
     const isJavaScript = job.python === undefined && job.watch?.command === undefined;
     this.#watch = job.watch && new TaskWatch(job.watch, { isJavaScript });
-    if (job.measures === "thread") this.#watchGenerators = () => watchGenerators(job.fn, shared);
+    if (job.measures === "thread") this.#watchGenerators = () => watchGenerators(job, shared);
     const { context = defaultContext, timeLimitMs, declared, calls: layout } = job;
     const mayHoldArrays = store?.takesHeldArrays;
     this.#queue = new CallQueue(rows, {

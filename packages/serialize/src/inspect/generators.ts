@@ -5,10 +5,10 @@
 import { types } from "node:util";
 import { serializeLimits } from "../limits.js";
 import { isNativeText } from "./builtins.js";
-import { inspectFunction, valueIn } from "./inspector.js";
+import { functionName, inspectFunction, valueIn } from "./inspector.js";
 
 export interface FoundGenerator {
-  /** The variable through which the function uses it. */
+  /** The variables through which the function uses it, as in `simulate → random`. */
   readonly name: string;
   /** The closure or object that has the state. */
   readonly owner: object;
@@ -27,7 +27,7 @@ interface Reached {
 }
 
 const arithmetic = />>>|Math\.(?:imul|sin)\(|[*%]\s*(?:0x[\da-f]{4,}|\d{5,})|\d{5,}n?\s*\*/i;
-const seeding = /[^\w$](?:(?:re|set_?|init_?)?seed|srand|setState|reset)\s*\(/i;
+const seeding = /[^\w$](?:(?:re|set_?|init_?)?seed|srand|setState|reset|init)\s*\(/i;
 
 const textOf = (fn: object): string => Function.prototype.toString.call(fn);
 const wordsOf = (text: string): Set<string> => new Set(text.match(/[A-Za-z_$][\w$]*/g));
@@ -49,20 +49,24 @@ export function findGenerators(fn: object, args: readonly unknown[] = []): Found
     if (seen.add(value).size > serializeLimits.searchedForGenerators) break;
     const text = typeof value === "function" ? textOf(value) : "";
     queue.push(...membersOf(value, one));
-    if (text === "" || isNativeText(text) || text.startsWith("class")) continue;
+    if (text === "" || text.startsWith("class")) continue;
+    if (isNativeText(text)) {
+      const bound = functionName(value).startsWith("bound ") && inspectFunction(value).bound;
+      if (bound) queue.push({ ...one, value: bound.target, holder: Object(bound.self) as object });
+      continue;
+    }
     const own = wordsOf(text);
     const variables = variablesOf(value, own);
     const self = own.has("this") ? holder : undefined;
-    if ((value as () => unknown).length === 0 && arithmetic.test(text)) {
+    if (isGenerator(value, variables)) {
       const state = () => numbersIn([self, ...variablesOf(value, own).values()]);
       const counts = text.includes("Math.sin(");
       const names = [...variables.keys()];
       found.push({ name: one.name, owner: self ?? value, counts, state, variables: names });
       if (value !== fn) continue;
     } else otherCode += `${text.slice(text.indexOf("("))}\n`;
-    // Messages name the variable of the mapped function, and not one inside a library.
     for (const [name, next] of variables)
-      queue.push({ name: value === fn ? name : one.name, value: next, words: own });
+      queue.push({ name: value === fn ? name : extended(one.name, name), value: next, words: own });
     if (self !== undefined) queue.push(...membersOf(self, { ...one, words: own }));
   }
   if (seeding.test(otherCode)) return [];
@@ -70,9 +74,21 @@ export function findGenerators(fn: object, args: readonly unknown[] = []): Found
   return found.filter(({ variables }) => !variables.some((name) => assigned.has(name)));
 }
 
-/** Getters are never run. */
+/** Further variables are usually those of a library, and would mean nothing to the user. */
+const extended = (path: string, name: string): string =>
+  path.includes(" → ") ? path : `${path} → ${name}`;
+
+/** A method such as `next` may leave the arithmetic to helpers. */
+function isGenerator(fn: object, variables: ReadonlyMap<string, unknown>): boolean {
+  const helpers = /^next/.test(functionName(fn)) ? [...variables.values()] : [];
+  const functions = [fn, ...helpers.filter((one) => typeof one === "function")];
+  const hasParameters = (fn as () => unknown).length > 0;
+  return !hasParameters && functions.some((one) => arithmetic.test(textOf(one)));
+}
+
+/** Getters are never run. An engine's `next` is often called by a function that gets it as an argument. */
 function* membersOf(holder: object, { name, words }: Reached): Generator<Reached> {
-  for (const word of words) {
+  for (const word of [...words, "next"]) {
     let from: object | null = holder;
     while (isInspectable(from) && !Object.hasOwn(from, word)) from = Object.getPrototypeOf(from);
     const value: unknown =
