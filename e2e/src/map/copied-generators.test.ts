@@ -26,6 +26,6 @@ test("calls that repeat numbers fail the map until each makes its own generator"
       message: expect.stringMatching(/calls 0, 1 .* 'random'.*getTaskContext\(\)\.seed/),
     });
   }
-  const own = { draw: (x: number) => x + seeded(getTaskContext().seed31)() };
+  const own = { draw: (x: number) => x + seeded(getTaskContext().seed)() };
   await new ParallelMap(own.draw, [0, 1]).compute(update);
 });

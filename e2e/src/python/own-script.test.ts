@@ -117,12 +117,12 @@ def f(x):
     return [random.gauss(0, 1), np.random.normal(), legacy.rand(), plain.random(), rng.random()]`,
   });
   const options = { client, python: pythonFor(context) };
-  const first = await project.values("draws.py", ["a", "a", "b", "seeds"], options);
+  const first = (await project.values("draws.py", ["a", "a", "b", "seeds"], options)) as number[][];
   // These are the first numbers after seed(1).
   expect(first[3]).toEqual([
     1.2881847531554629, 1.6243453636632417, 0.417022004702574, 0.13436424411240122,
   ]);
-  const columns = [0, 1, 2, 3, 4].map((at) => first.map((row) => (row as number[])[at]));
+  const columns = [0, 1, 2, 3, 4].map((at) => first.map((row) => row[at]));
   expect(columns.map((one) => new Set(one).size)).toEqual([4, 4, 4, 4, 4]);
   const reordered = await project.values("draws.py", ["b", "a", "a"], options);
   expect(reordered).toEqual([first[2], first[0], first[1]]);

@@ -40,7 +40,9 @@ _CLASSES = Call(getattr, pickler.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_ID")
 class Archive:
     """Writes a map's archive. Only large buffers, not pickles, are reused from earlier maps."""
 
-    def __init__(self, found: Fingerprints, folder: str, syncs: bool, generators: list[Any]) -> None:
+    def __init__(
+        self, found: Fingerprints, folder: str, syncs: bool, generators: list[Any]
+    ) -> None:
         self.found = found
         self._generators = generators
         #: The ids of the fingerprinted definitions, which belong in a call's ``__main__``.

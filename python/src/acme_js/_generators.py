@@ -151,7 +151,8 @@ def _shared(fingerprints: MapFingerprints) -> dict[int, tuple[str, Any]]:
 def _direct_values(fingerprints: MapFingerprints) -> Iterator[Any]:
     """Yields the arguments, and the variables of the functions."""
     function, _, calls, _ = fingerprints.definition
-    values: list[Any] = [function, *(one for column in calls.columns.values() for one in column.values)]
+    values: list[Any] = [function]
+    values += [one for column in calls.columns.values() for one in column.values]
     for holder in fingerprints.found.definitions.values():
         if isinstance(holder, types.FunctionType):
             values += definitions.globals_of(holder).values()
