@@ -32,6 +32,7 @@ const wrapped = (engine: Engine) => () => engine.next();
 it.each([
   ["a closure", () => mulberry(1)],
   ["an object", () => wrapped(new Engine())],
+  ["a bound method", () => Engine.prototype.next.bind(new Engine())],
 ])("copies of a generator in %s report the same state, once", (_, make) => {
   const using = (random: () => number) => (x: number) => x + random();
   const [first, second] = [using(make()), using(make())];

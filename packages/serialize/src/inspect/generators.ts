@@ -20,8 +20,9 @@ export interface FoundGenerator {
 interface Reached {
   readonly name: string;
   readonly value: unknown;
-  /** The object of which the value is a member. */
+  /** The object of which the value is a member, and its name there. */
   readonly holder?: object;
+  readonly key?: string;
   /** The words of the code that has led here. Only members with such names are followed. */
   readonly words: ReadonlySet<string>;
 }
@@ -58,7 +59,7 @@ export function findGenerators(fn: object, args: readonly unknown[] = []): Found
     const own = wordsOf(text);
     const variables = variablesOf(value, own);
     const self = own.has("this") ? holder : undefined;
-    if (isGenerator(value, variables)) {
+    if (isGenerator(value, variables, one.key)) {
       const state = () => numbersIn([self, ...variablesOf(value, own).values()]);
       const counts = text.includes("Math.sin(");
       const names = [...variables.keys()];
@@ -79,8 +80,8 @@ const extended = (path: string, name: string): string =>
   path.includes(" → ") ? path : `${path} → ${name}`;
 
 /** A method such as `next` may leave the arithmetic to helpers. */
-function isGenerator(fn: object, variables: ReadonlyMap<string, unknown>): boolean {
-  const helpers = /^next/.test(functionName(fn)) ? [...variables.values()] : [];
+function isGenerator(fn: object, variables: ReadonlyMap<string, unknown>, key = ""): boolean {
+  const helpers = key.startsWith("next") ? [...variables.values()] : [];
   const functions = [fn, ...helpers.filter((one) => typeof one === "function")];
   const hasParameters = (fn as () => unknown).length > 0;
   return !hasParameters && functions.some((one) => arithmetic.test(textOf(one)));
@@ -93,7 +94,7 @@ function* membersOf(holder: object, { name, words }: Reached): Generator<Reached
     while (isInspectable(from) && !Object.hasOwn(from, word)) from = Object.getPrototypeOf(from);
     const value: unknown =
       isInspectable(from) && Object.getOwnPropertyDescriptor(from, word)?.value;
-    if (isInspectable(value)) yield { name, value, holder, words };
+    if (isInspectable(value)) yield { name, value, holder, key: word, words };
   }
 }
 
