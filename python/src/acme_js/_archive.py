@@ -41,8 +41,11 @@ _CLASSES = Call(getattr, pickler.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_ID")
 class Archive:
     """Writes a map's archive. Only large buffers, not pickles, are reused from earlier maps."""
 
-    def __init__(self, found: Fingerprints, folder: str, syncs: bool) -> None:
+    def __init__(
+        self, found: Fingerprints, folder: str, syncs: bool, generators: list[Any]
+    ) -> None:
         self.found = found
+        self._generators = generators
         #: The ids of the fingerprinted definitions, which belong in a call's ``__main__``.
         self.fingerprinted = set(found.definitions)
         self.stand_ins: dict[int, Any] = {}
@@ -75,7 +78,9 @@ class Archive:
             self._zipped = zipped
             process = _Layer(self, initializer)
             whole = {"function": function, "arguments": arguments, "classes": classes}
-            shared = _Layer(self, {**whole, "order": list(columns)}, [process])
+            # Listed here, a generator is found by workers however deep it is in an argument.
+            lists = {"generators": self._generators, "order": list(columns)}
+            shared = _Layer(self, {**whole, **lists}, [process])
             self._add("process", self._data_of(process))
             self._add("shared", self._data_of(shared))
             self._add_values(own, references, [process, shared])

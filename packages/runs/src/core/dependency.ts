@@ -39,6 +39,7 @@ export type NamesKind = "listing" | "glob";
  * - `search`: the folders of a variable such as PYTHONPATH in the submitting program.
  * - `interpreter`: the Python or Node that runs the function.
  * - `config`: a hash of what `package.json` or `tsconfig.json` says about finding and compiling modules.
+ * - `streams`: whether calls get random streams of their own; empty if they got copies of the named generator.
  * - `result`: a result or another part of another run; see `run-reads.ts`.
  */
 export type ValueKind =
@@ -54,6 +55,7 @@ export type ValueKind =
   | "search"
   | "config"
   | "interpreter"
+  | "streams"
   | "result";
 
 export type FileDependency = readonly [kind: FileKind, path: string, state: FileVersion];
