@@ -59,7 +59,7 @@ it("acme map takes package.module:function, and notices an edit of the module", 
   await acme("map", "lab.analysis:fit", "-i", "1,2", "-o", "out");
   expect(await results()).toEqual([102, 104]);
   project.write("src/lab/analysis.py", text(30));
-  expect((await acme("resume", "out")).stderr).toContain("analysis.py changed");
+  expect((await acme("resume", "out")).stderr).toContain("that is stored with the run");
   await acme("resume", "out", "--update");
   expect(await results()).toEqual([130, 160]);
 

@@ -44,7 +44,8 @@ test.each(
     ["packed objects", "{ x }", (x: number) => ({ x }), ["--pack"]],
     ["a detached run", "x", (x: number) => x, ["--detach"]],
   ] as const),
-)("code, data and variables that return cost no call: %s", async (_, value, form, flags) => {
+)("code, data and variables that return cost no call: %s", async (_, value, toResult, flags) => {
+  const form: (x: number) => unknown = toResult;
   const study = new Study(value);
   const first = [1, 2].map(form);
   expect(await study.map(...flags)).toEqual(["a,b", first]);

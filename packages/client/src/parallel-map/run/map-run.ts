@@ -267,11 +267,11 @@ export class MapRun<R, O extends Output = "files">
     this.#dispatcher = calls;
     try {
       this.#announceStart(logfile);
+      if (runsAsStored(fn) && !this.#definition.coordinator)
+        this.#printer.print(storedFunctionText(fn, options.advice));
       if ((this.#session?.settled.size ?? 0) === inputs.count)
         return await this.#deliverStored(calls);
       if (pythonError !== undefined) throw pythonError.error;
-      if (runsAsStored(fn) && !this.#definition.coordinator)
-        this.#printer.print(storedFunctionText(fn, options.advice));
       if (isHere) await this.#runCalls(calls, { origin: "this process", scheduler: "" }, stop);
       else await this.#runOnCluster(calls, stop);
     } catch (error) {
