@@ -30,4 +30,21 @@ def _execute(package: str, program: str) -> NoReturn:
         command = [node["find_node"](), node["find_program"](package, program)]
     except node["NodeError"] as error:
         sys.exit(str(error))
+    _restore_locale()
     os.execv(command[0], [*command, *sys.argv[1:]])
+
+
+def _restore_locale() -> None:
+    """Python replaces the C locale as it starts (PEP 538), which would change what programs print.
+
+    Only Linux keeps the environment from before that.
+    """
+    try:
+        with open("/proc/self/environ", "rb") as file:
+            entries = file.read().split(b"\0")
+    except OSError:
+        return
+    os.environb.pop(b"LC_CTYPE", None)
+    for name, _, value in (one.partition(b"=") for one in entries):
+        if name == b"LC_CTYPE":
+            os.environb[name] = value

@@ -3,6 +3,7 @@
 import os
 import pathlib
 import shutil
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -43,3 +44,14 @@ class Wrappers(unittest.TestCase):
         shutil.copy(BINARY, inner)
         script = f'#!/bin/sh\n"{inner}" "$@"\nrm "{inner}"'
         self.assertEqual(self.found(script), str(self.node))
+
+
+@unittest.skipUnless(sys.platform == "linux", "only Linux keeps the first environment")
+class Commands(unittest.TestCase):
+    def test_programs_get_the_locale_of_the_shell(self) -> None:
+        start = [sys.executable, "-c", "import _acme_js_commands as one; one.acme()"]
+        words = ["map", "--command", "env", "--times", "1", "--output", "memory", "--local"]
+        shell = {name: one for name, one in os.environ.items() if not name.startswith("LC_")}
+        output = subprocess.check_output([*start, *words], env={**shell, "LANG": "C"}, text=True)
+        self.assertIn("LANG=C", output)
+        self.assertNotIn("LC_CTYPE", output)
