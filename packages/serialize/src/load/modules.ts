@@ -1,8 +1,10 @@
 // Loads and caches the modules that functions refer to. Failures become errors that name the module, the
 // host and a remedy.
+
+import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { hostname } from "node:os";
-import { isAbsolute } from "node:path";
+import { isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { localUrl } from "../modules/installed-here.js";
 import { importFrom, importUrl, stripQuery, toNamespace } from "../modules/native-import.js";
@@ -14,6 +16,7 @@ import type { ImportRecord, Interop, ReferenceRecord } from "../values/document.
 import {
   ensureTypeScript,
   isTypeScript,
+  needsTsxForSenders,
   needsTypeScript,
   noTypeScriptError,
   registerTsx,
@@ -96,6 +99,7 @@ async function withTypeScript(
   recordSentModule(specifier);
   try {
     if (isProjectFile(specifier)) await registerTsxForSenders(specifier);
+    else if (isAlias(specifier, parentUrl)) await registerTsxForSenders(parentUrl);
     if (isTypeScript(specifier)) await ensureTypeScript(parentUrl);
     return (await load()) as Namespace;
   } catch (error) {
@@ -116,6 +120,15 @@ async function withTypeScript(
 
 const isProjectFile = (specifier: string): boolean =>
   specifier.startsWith("file:") && !specifier.includes("/node_modules/");
+
+/** Whether a name is no package and no built-in module, so that only `paths` of tsconfig.json can explain it. */
+function isAlias(specifier: string, parentUrl: string): boolean {
+  if (!needsTsxForSenders() || !isProjectFile(parentUrl) || /^(?:file|data):/.test(specifier))
+    return false;
+  const folders = createRequire(stripQuery(parentUrl)).resolve.paths(specifier);
+  const name = specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
+  return folders?.every((folder) => !existsSync(join(folder, name))) ?? false;
+}
 
 function requireFrom(parentUrl: string, specifier: string): unknown {
   const base = parentUrl.startsWith("file:") ? stripQuery(parentUrl) : import.meta.url;
