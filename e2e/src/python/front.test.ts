@@ -14,7 +14,13 @@ it("spreads, fingerprints and maps", { timeout: 300_000 }, (context) =>
 );
 
 it("gives each call a copy of the notebook's state", { timeout: 300_000 }, (context) =>
-  expectFrontTests(pythonFor(context), "test_language", "test_surroundings", "test_table"),
+  expectFrontTests(
+    pythonFor(context),
+    "test_context",
+    "test_language",
+    "test_surroundings",
+    "test_table",
+  ),
 );
 
 it("counts the values of read results and of configs", { timeout: 300_000 }, (context) =>

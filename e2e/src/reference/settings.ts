@@ -111,6 +111,6 @@ export const thenVariables: readonly Variable[] = [
 
 /** Variables by which acme's processes talk to each other, and the pattern of default folder names. */
 export const notForUsers = new RegExp(
-  "^ACME_(BEGUN_CALLS|CHECK_PROGRAM|FILE_RECORDS|GUARD|LAST_CALL|MALLOC_DEFAULT|MPI_\\w+|SCHEDULER_LIFE|" +
+  "^ACME_(BEGUN_CALLS|CHECK_PROGRAM|FILE_RECORDS|GUARD|INHERITED|LAST_CALL|MALLOC_DEFAULT|MPI_\\w+|SCHEDULER_LIFE|" +
     "RUN_READS|SCRIPT_(JOB|THREADS)|SPARK_\\w+|VALUE_|WORKER_(GPUS|JOB)|YYYYMMDD)$",
 );

@@ -190,7 +190,9 @@ const require = createRequire(import.meta.url);
 const { version } = require("@acme/acme/package.json") as { version: string };
 
 try {
-  await createProgram(actions, version).parseAsync();
+  // The flags of this command are not meant for the user's code.
+  const hideFlags = async () => (await import("@acme/runtime")).setProgramArguments({ args: [] });
+  await createProgram(actions, version).hook("preAction", hideFlags).parseAsync();
 } catch (error) {
   // Commander also throws for `--help`, with exit code 0.
   if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : 2;

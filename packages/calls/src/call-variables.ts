@@ -1,7 +1,9 @@
 // Sets the environment variables from which a call's libraries and programs learn how many CPUs and which
 // GPUs to use. Each slot of a worker has its own environment, which its child processes inherit.
+
 import { runningTask } from "@acme/runtime/task";
 import { threadVariables } from "@acme/runtime/text";
+import { programVariablesText } from "./map/enter-program.js";
 
 /** The CPUs and GPUs that are reserved for each call of a map. */
 export interface CallShare {
@@ -33,8 +35,9 @@ export function setCallVariables({ threads, gpus, isExact }: CallShare): () => v
 }
 
 /**
- * Returns the current values of the variables as one string. A process reads them only at startup, so it
- * can be reused only for calls with the same values.
+ * Returns these variables and those of the program as one string. A process reads them only at startup, so
+ * it can be reused only for calls with the same values.
  */
 export const callVariablesText = (): string =>
-  JSON.stringify([...threadVariables, "CUDA_VISIBLE_DEVICES"].map((name) => process.env[name]));
+  JSON.stringify([...threadVariables, "CUDA_VISIBLE_DEVICES"].map((name) => process.env[name])) +
+  programVariablesText();

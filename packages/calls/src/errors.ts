@@ -77,6 +77,22 @@ export class StaleOutputError extends AcmeError {
   }
 }
 
+/** Thrown by a call of a resumed run that has read a variable which the run's program had, and which is gone. */
+export class VariableLostError extends AcmeError {
+  readonly code = "VARIABLE_LOST";
+
+  constructor(name: string) {
+    const problem = name.startsWith("=")
+      ? "the command line of the run's program, which only its owner can restore: run"
+      : `the variable ${name}, which was set when the run started and is no longer set: set it and resume, or run`;
+    super(
+      (spell) =>
+        `the call reads ${problem} the program again. To compute without it, give ` +
+        spell("resume: { acceptChanges: true }", "--accept-changes"),
+    );
+  }
+}
+
 /**
  * Whether an error suggests that a call ran out of memory. Kernels, batch systems and nannies send SIGKILL
  * in that case, which a shell reports as exit code 137.

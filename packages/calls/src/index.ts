@@ -49,6 +49,7 @@ export {
   isOutOfMemory,
   ScriptEditedError,
   StaleOutputError,
+  VariableLostError,
 } from "./errors.js";
 export { callLimits, observerLimits, pythonProcessLimits, scriptLimits } from "./limits.js";
 export { awaitResult } from "./map/call-once.js";
@@ -61,12 +62,14 @@ export {
 } from "./map/calls-report.js";
 export { type ContextRules, CurrentCall } from "./map/current-call.js";
 export { ScriptWatch, type SubmittedScripts } from "./map/edited-scripts.js";
+export type { SentProgram } from "./map/enter-program.js";
 export { hashFile } from "./map/hash-file.js";
 export { type CallJob, returnResults, type SentCalls } from "./map/make-calls.js";
 export type { WatchRules } from "./map/session-watch.js";
+export { setUpExecutor } from "./map/set-up-executor.js";
+export { isProgramsVariable } from "./map/variable-changes.js";
 export { type FolderSign, type FolderView, viewFolder, writeResults } from "./map/write-results.js";
 export { currentValue, machineId } from "./observe/current-state.js";
-export { observeExecutor } from "./observe/node-hooks.js";
 export { observationOff } from "./observe/observed-start.js";
 export { compilePortableLibrary, observerLibrary } from "./observe/observer-library.js";
 export { findProgram, softwareVersion } from "./observe/software.js";

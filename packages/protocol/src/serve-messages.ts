@@ -125,7 +125,14 @@ interface RunTarget {
 }
 
 /** A line that `acme serve` reads. */
-export type ServeRequest = { readonly id: number; readonly cwd?: string | undefined } & (
+export type ServeRequest = {
+  readonly id: number;
+  readonly cwd?: string | undefined;
+  /** The variables to set in the server. Null removes one. */
+  readonly env?: Readonly<Record<string, string | null>> | undefined;
+  /** The command line for the calls of maps, with the script's name first. */
+  readonly argv?: readonly string[] | undefined;
+} & (
   | ({ readonly op: "place" } & PlaceRequest)
   | ({ readonly op: "stored" } & StoredRequest)
   | ({ readonly op: "variables" } & VariablesRequest)

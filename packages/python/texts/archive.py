@@ -17,6 +17,7 @@ import importlib.machinery
 import io
 import json
 import linecache
+import marshal
 import mmap
 import os
 import pickle
@@ -25,6 +26,8 @@ import types
 import weakref
 from collections.abc import Mapping, Sequence
 from typing import Any
+
+from . import context_reads
 
 
 class Entries:
@@ -89,6 +92,10 @@ class _Layer(pickle.Unpickler):
         self._above = above
         self._objects: dict[int, Any] | None = None
         self.value = self.load()
+
+    def find_class(self, module: str, name: str) -> Any:
+        found = super().find_class(module, name)
+        return context_reads.load_code if found is marshal.loads else found
 
     def persistent_load(self, reference: tuple[int, int]) -> Any:
         number, position = reference

@@ -15,7 +15,7 @@ import types
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-from . import openers
+from . import context_reads, openers
 from .places import OWN_FOLDER, Places
 
 #: The head of these events.
@@ -61,6 +61,7 @@ class CodeUses:
     def add_module(self, path: str, code: types.CodeType) -> None:
         self._paths[code.co_filename] = path
         self._note(path, "ran", "")
+        context_reads.note_code(code, with_inner=self._starts is None)
         if self._starts is not None:
             self._starts.watch(_functions_in(code))
         if self._starts is None or self._is_child():
@@ -76,6 +77,7 @@ class CodeUses:
     def _note_start(self, code: types.CodeType) -> None:
         if path := self._paths.get(code.co_filename):
             self._note(path, "ran", code.co_name)
+            context_reads.note_code(code)
 
     def _note_unwatched(self, paths: Iterable[str]) -> None:
         """Pools kill their processes, so one that must be polled cannot report what has run."""

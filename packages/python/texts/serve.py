@@ -27,6 +27,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from . import (
+    context_reads,
     debugger,
     draws,
     fields,
@@ -246,6 +247,9 @@ class Calls:
 
             self.reuse = Reuse(spec, self._finder, self._observer.places)
         module, stored = modules.prepare(spec)
+        command_line = spec.get("commandLine", {})
+        sys.argv = [command_line.get("script", sys.argv[0]), *command_line.get("args", ())]
+        context_reads.watch(self._observer.places, self._observer.note)
         self._finder.replace(stored.texts, stored.paths)
         return module
 

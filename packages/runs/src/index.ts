@@ -19,6 +19,7 @@ export { readFields } from "./container/object-files.js";
 export { hasSameMeaning, type ModuleOutline } from "./core/code-meaning.js";
 export {
   type Acceptance,
+  contextNames,
   type Dependency,
   type FileGroup,
   folderListing,

@@ -2,6 +2,7 @@
 // for reading run folders.
 
 export {
+  contextNames,
   type Dependency,
   isFileDependency,
   isRead,

@@ -1,7 +1,19 @@
 // Node and operating system utilities shared by all acme processes. Pure helpers are in
 // `@acme/runtime/text` and `@acme/runtime/values`, file operations in `@acme/runtime/files`, and the
 // running task in `@acme/runtime/task`.
+export {
+  type ProgramArguments,
+  programArguments,
+  publicCommandLine,
+  setProgramArguments,
+} from "./command-line.js";
 export { type Deferred, deferred } from "./deferred.js";
+export {
+  describeInherited,
+  inheritedVariable,
+  readInherited,
+  withInherited,
+} from "./inherited-variables.js";
 export { commandText, setTypedFolder, typedFolder, wheelInterpreter } from "./installation.js";
 export { copyInKernel } from "./kernel-copy.js";
 export { type Logger, type LogRecord, lazyLogger, processLogger, recordLogger } from "./logger.js";
@@ -14,4 +26,5 @@ export { processExists, processStat, signalGroup } from "./processes.js";
 export { sharedQuery, withSharedQueries } from "./shared-queries.js";
 export { standardError } from "./standard-error.js";
 export { terminalLines } from "./terminal-lines.js";
+export { systemTimeZone, timeZoneName } from "./time-zone.js";
 export { Timer, timerMsMax } from "./timer.js";

@@ -7,7 +7,7 @@ import { addressTowards, parseAddress, plaintextWarning, readSecurity } from "@a
 import { refuseUnlessEncrypted } from "@acme/credentials";
 import { writePidFile } from "@acme/credentials/process-space";
 import { isAcmeError, UsageError } from "@acme/protocol";
-import { isUnderNohup, machineMemoryBytes, Timer } from "@acme/runtime";
+import { inheritedVariable, isUnderNohup, machineMemoryBytes, Timer } from "@acme/runtime";
 import { timeLimitSignal } from "@acme/runtime/values";
 import { CommanderError } from "commander";
 import { createCommand, type Flags } from "./cli-flags.js";
@@ -35,6 +35,8 @@ async function main(): Promise<number> {
   const flags = program.opts<Flags>();
   // Lets a map started in a task's subprocess detect that a worker is already using this job.
   if (process.env.SLURM_JOB_ID) process.env.ACME_WORKER_JOB = process.env.SLURM_JOB_ID;
+  // Unless acme has started this command, its environment is not inherited from a program.
+  process.env[inheritedVariable] ??= "";
   const shutdown = new AbortController();
   const ignoresHangup = isUnderNohup({ guess: true });
   let firstSignalAtMs = 0;

@@ -29,7 +29,7 @@ class Cluster:
     """Workers that a setup function has started. Maps use the newest cluster that is open.
 
     It stays open until :meth:`Cluster.close`, :func:`cluster_cleanup`, the end of its ``with``
-    block or the end of Python. Its workers keep the environment variables that they started with.
+    block or the end of Python. A map's calls get the variables that Python has at that time.
     """
 
     dashboard_link: str | None

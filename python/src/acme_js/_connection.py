@@ -7,9 +7,11 @@ import codecs
 import contextlib
 import json
 import os
+import re
 import resource
 import selectors
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -28,6 +30,8 @@ READ_BYTES = 2**20
 CLOSE_SECONDS = 60
 #: Names the file in which the preloaded library records what a call uses.
 RECORDS_VARIABLE = "ACME_FILE_RECORDS"
+#: The requests that plan or run calls.
+MAP_REQUESTS = ("compute", "detach", "plan", "resume")
 
 Event = dict[str, Any]
 
@@ -43,6 +47,9 @@ class Connection:
         if self.records_reads:
             variables["ACME_RUN_READS"] = variables[RECORDS_VARIABLE]
         self.surroundings = surroundings()
+        self._first_variables = inherited_variables()
+        #: The variables that have ever differed from those.
+        self._changed_names: set[str] = set()
         read, write = os.pipe()
         self._answers = os.fdopen(read, "rb", buffering=0)
         # Use a file, because a pipe would fill up while it is not read between requests.
@@ -90,7 +97,7 @@ class Connection:
             if self._answered < self._requests:
                 # A second Ctrl-C left a request unanswered. Discard its events first.
                 self._exchange({"op": "interrupt"}, Display(shows_progress=False), None)
-            answer = self._exchange({**request, "cwd": os.getcwd()}, display, on_event)
+            answer = self._exchange({**request, **self._context(request["op"])}, display, on_event)
         except BaseException as cause:
             with contextlib.suppress(AcmeError):
                 self._exchange({"op": "interrupt"}, display, None)
@@ -107,6 +114,15 @@ class Connection:
             failure._first_error = error.get("firstError", {})
             raise failure
         raise AcmeError(error["message"], error["code"])
+
+    def _context(self, op: str) -> dict[str, Any]:
+        """What the server takes over. One with a cluster outlives changes of the environment."""
+        if op not in MAP_REQUESTS:
+            return {"cwd": os.getcwd()}
+        now = inherited_variables()
+        self._changed_names.update(name for name, _ in now.items() ^ self._first_variables.items())
+        changes = {name: now.get(name) for name in self._changed_names}
+        return {"cwd": os.getcwd(), "env": changes, "argv": _command_line()}
 
     def _exchange(
         self, request: dict[str, Any], display: Display, on_event: Callable[[Event], None] | None
@@ -155,6 +171,15 @@ class Connection:
             message = f"the acme process has ended unexpectedly ({code}); finished results are kept"
             raise AcmeError(f"{message}: run the map again to resume it", "SERVE_ENDED")
         return [event for event in events if event.get("event") != "progress"]
+
+
+def _command_line() -> list[str]:
+    """A kernel's arguments name its connection file, which differs after each restart."""
+    argv = [str(one) for one in sys.argv]
+    is_kernel = re.search(r"kernel_launcher\.py$|ipykernel/__main__\.py$", "".join(argv[:1]))
+    if is_kernel and any(one.endswith(".json") for one in argv):
+        return argv[:1]
+    return argv
 
 
 def is_in_observed_call() -> bool:

@@ -12,7 +12,7 @@ import {
   variablesOfCalls,
 } from "@acme/client";
 import { ArgumentError, type ServeRequest } from "@acme/protocol";
-import { setTypedFolder } from "@acme/runtime";
+import { setProgramArguments, setTypedFolder } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
 import { commandLimits } from "../limits.js";
 import { AnswerWriter } from "./answers.js";
@@ -63,6 +63,19 @@ export async function serve({ fd, version, signal }: ServeOptions): Promise<void
   await Promise.all([endWarmWorkers(), endKeptJobs(), currentClient()?.close()]);
 }
 
+/** Takes over the working directory, variables and command line of the program that sends a request. */
+function followProgram({ cwd, env = {}, argv }: ServeRequest): void {
+  if (cwd !== undefined) {
+    process.chdir(cwd);
+    setTypedFolder(cwd);
+  }
+  for (const [name, value] of Object.entries(env)) {
+    if (value === null) delete process.env[name];
+    else process.env[name] = value;
+  }
+  if (argv !== undefined) setProgramArguments({ script: argv[0], args: argv.slice(1) });
+}
+
 class Session {
   readonly #answers: AnswerWriter;
   readonly #runs: RunReader;
@@ -84,10 +97,7 @@ class Session {
   }
 
   async #execute(request: ServeRequest | undefined, signal: AbortSignal): Promise<unknown> {
-    if (request?.cwd !== undefined) {
-      process.chdir(request.cwd);
-      setTypedFolder(request.cwd);
-    }
+    if (request) followProgram(request);
     switch (request?.op) {
       case "place":
         await this.release();

@@ -22,7 +22,7 @@ function lineAfterTests(count: number): AttemptLine {
         sources: new Map(),
         variables: new Map(),
       },
-      ...{ results: [], shared: [], staleOutputs: [] },
+      ...{ results: [], shared: [], staleOutputs: [], lostVariables: [] },
       ...{ machine: undefined, searchPath: undefined, command: undefined, declared: undefined },
     },
     { isJavaScript: false },

@@ -1,5 +1,6 @@
 // Records on a worker what each call uses and writes, whether it is a program, Python or JavaScript. When the
 // run is started again, its plan compares these records with the state of that day.
+
 import { relative } from "node:path";
 import {
   type AttemptLine,
@@ -15,11 +16,12 @@ import {
 } from "@acme/runs/write";
 import { getOrInsert } from "@acme/runtime/values";
 import { type CallPathContext, type FilePattern, fillPatterns } from "../command/declared-files.js";
-import { StaleOutputError } from "../errors.js";
+import { StaleOutputError, VariableLostError } from "../errors.js";
 import { type FileActivity, outputOf } from "../observe/file-activity.js";
 import { type NodeRecorder, nodeRecorder } from "../observe/node-records.js";
 import { ancestorsOf } from "../observe/path-uses.js";
 import { ProcessReads } from "../observe/process-reads.js";
+import { isUsersVariable } from "../observe/variables.js";
 import type { CallFiles, CallRecords, ObservedFiles } from "../task-context.js";
 import { declaredOutputs, essentialOutputs, staleOutputsUsed } from "./call-outputs.js";
 import { commandLine, filesNamedBy } from "./call-paths.js";
@@ -236,13 +238,20 @@ export class CallWatch implements CallFiles {
    * Ends the observation of a call that has returned a value, which is about to be stored.
    *
    * @param value - undefined if the call returns nothing
-   * @throws StaleOutputError if the value is built on an outdated output
+   * @throws StaleOutputError if the value is built on an outdated output, VariableLostError if on a variable's absence
    */
   succeed(value: unknown): void {
     const attempt = this.#finish();
     if (attempt === undefined) return;
     const { activity, process } = attempt;
     const { staleOutputs, rules } = this.#session;
+    const lost = rules.lostVariables.find(
+      (name) => isUsersVariable(name) && (activity?.variables.has(name) || process?.hasRead(name)),
+    );
+    if (lost !== undefined) {
+      this.#record(attempt, "failed", undefined);
+      throw new VariableLostError(lost);
+    }
     const stale =
       staleOutputs.size === 0
         ? []

@@ -37,6 +37,7 @@ import {
 } from "./calls-report.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { ScriptWatch, type SubmittedScripts } from "./edited-scripts.js";
+import { enterProgram, type SentProgram } from "./enter-program.js";
 import type { WatchRules } from "./session-watch.js";
 import { threadCpuMs, threadUsage } from "./thread-usage.js";
 
@@ -53,8 +54,8 @@ export interface CallJob extends Callable {
   readonly throws?: boolean | undefined;
   /** The declared input and output files of each call, and the base folder for relative paths. */
   readonly declared?: (DeclaredFiles & { readonly folder: string }) | undefined;
-  /** The working directory for the calls, if it may differ from the worker's. */
-  readonly cwd?: string | undefined;
+  /** What the calls get of the program. Not for calls in it, on Dask's workers, or of a batch script. */
+  readonly program?: SentProgram | undefined;
   /** The CPUs and GPUs of each call, if the map specifies them. */
   readonly share?: CallShare | undefined;
   /** Set if `fn` returns a {@link PythonReport}, either from our own Python process or from a Dask worker. */
@@ -108,15 +109,13 @@ export async function runTaskCalls(
   store?: ResultStore,
 ): Promise<CallsReport> {
   const job = sent.limits === undefined ? mapJob : { ...mapJob, ...sent.limits };
+  if (job.program !== undefined) enterProgram(job.program);
   const calls = new TaskCalls(job, sent, shared, store);
-  const previousCwd = job.cwd === undefined ? undefined : process.cwd();
   const resetVariables = job.share && setCallVariables(job.share);
   try {
-    if (job.cwd !== undefined) process.chdir(job.cwd);
     await calls.run(sent);
   } finally {
     resetVariables?.();
-    if (previousCwd !== undefined) process.chdir(previousCwd);
     // Flush even if the task ends early, so that its finished calls need not be repeated.
     await calls.close();
   }

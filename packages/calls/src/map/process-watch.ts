@@ -73,6 +73,10 @@ export class ProcessWatch {
     if (variables.size + software.size + executed.size + loaded.length > 0) this.#version += 1;
   }
 
+  hasRead(variable: string): boolean {
+    return this.#common.variables.has(variable);
+  }
+
   addModule(path: string, sha256: string | undefined): void {
     this.modules.set(path, sha256);
     this.#version += 1;

@@ -52,6 +52,8 @@ export interface WatchRules {
   /** The states of the submitting program's variables, and its PATH unless the calls set their own. */
   readonly variables: ReadonlyMap<string, string>;
   readonly searchPath: string | undefined;
+  /** The variables that the run's program had, and the process that resumes it lacks. */
+  readonly lostVariables: readonly string[];
   readonly staleOutputs: readonly StaleOutput[];
   readonly command: CommandSpec | undefined;
   readonly declared: DeclaredFiles | undefined;
@@ -122,8 +124,9 @@ export class SessionWatch {
     const { searchPath } = this.rules;
     const entries: Dependency[] = [];
     for (const name of variables) {
-      if (this.#isNew("variable", name) && isUsersVariable(name))
-        entries.push(["variable", name, this.rules.variables.get(name) ?? ""]);
+      const kind = name.startsWith("=") ? "context" : "variable";
+      if (this.#isNew(kind, name) && isUsersVariable(name))
+        entries.push([kind, name, this.rules.variables.get(name) ?? ""]);
     }
     for (const path of software) {
       const version = this.#isNew("software", path) ? softwareVersion(path) : "";

@@ -1,15 +1,14 @@
-// Installs the hooks that observe JavaScript functions in an executor. A map with a run folder sends this
-// function ahead of its own, so that the hooks also see what modules do while they are loaded.
+// Installs the hooks that observe JavaScript functions in an executor. A map with a run folder does so
+// before its function is loaded, so that the hooks also see what modules do while they are loaded.
 import { syncBuiltinESMExports } from "node:module";
-import { fileURLToPath } from "node:url";
 import { listenToReads } from "@acme/runs/write";
 import { runningTask } from "@acme/runtime/task";
-import { exportsOf, hasReceivedCode } from "@acme/serialize";
 import { callerFinder } from "./node-callers.js";
+import { hookArguments, hookTimeZone } from "./node-context.js";
 import { hookFs } from "./node-fs.js";
 import { hookGaps } from "./node-gaps.js";
 import { LoadedModules } from "./node-modules.js";
-import { acmePackageOf } from "./node-packages.js";
+import { hasUsersCode } from "./node-packages.js";
 import { Recording } from "./node-recording.js";
 import { type NodeRecorder, nodeRecorder, provideNodeRecorder } from "./node-records.js";
 import { hookVariables } from "./node-variables.js";
@@ -18,14 +17,9 @@ import { hookVariables } from "./node-variables.js";
 export function observeExecutor(): void {
   if (nodeRecorder() !== undefined || runningTask()?.replaceExecutor === undefined) return;
   // Nobody knows what that code has read and kept.
-  if (hasReceivedCode(isUsersModule)) replaceExecutor("it has run code that was not observed");
+  if (hasUsersCode()) replaceExecutor("it has run code that was not observed");
   provideNodeRecorder(installHooks());
 }
-
-const isUsersModule = (specifier: string): boolean =>
-  specifier.startsWith("file:")
-    ? acmePackageOf(fileURLToPath(specifier)) === undefined
-    : !/^(?:node:|@acme\/)/.test(specifier);
 
 function replaceExecutor(reason: string): never {
   runningTask()?.replaceExecutor?.(reason);
@@ -38,6 +32,8 @@ function installHooks(): NodeRecorder {
   const context = { recording, findCaller: callerFinder((file) => modules.ownerOf(file)) };
   hookFs(context, modules.onLoaderRead);
   hookVariables(context);
+  hookArguments(context);
+  hookTimeZone(context);
   // This comes last, because it must see the caller of `Worker` instead of another hook.
   hookGaps(context);
   syncBuiltinESMExports();
@@ -68,5 +64,3 @@ function installHooks(): NodeRecorder {
     replaceExecutor,
   };
 }
-
-exportsOf(import.meta.url, { observeExecutor });

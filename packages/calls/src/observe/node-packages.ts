@@ -2,10 +2,12 @@
 //
 // A package that acme or tsx depends on is acme's own until the user's code, or a package of the user's,
 // asks for it. It then becomes the user's with its dependencies, which Node will not load a second time.
+
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 import { getOrInsert, orElse } from "@acme/runtime/values";
+import { hasReceivedCode } from "@acme/serialize";
 
 /** `borrowed` is a third-party package that only acme is known to use. */
 export type Owner = "user" | "package" | "borrowed" | "acme";
@@ -108,3 +110,11 @@ export class Packages {
 
 const manifestIn = (folder: string): Record<string, object | undefined> =>
   orElse(() => Object(JSON.parse(readFileSync(`${folder}/package.json`, "utf8"))), {});
+
+const isUsersModule = (specifier: string): boolean =>
+  specifier.startsWith("file:")
+    ? acmePackageOf(fileURLToPath(specifier)) === undefined
+    : !/^(?:node:|@acme\/)/.test(specifier);
+
+/** Whether this executor has loaded any function or module that is not acme's. */
+export const hasUsersCode = (): boolean => hasReceivedCode(isUsersModule);

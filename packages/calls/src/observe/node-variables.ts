@@ -33,6 +33,11 @@ class VariableReads {
     this.#names = [];
   }
 
+  /** What acme sets on behalf of the program still counts when it is read. */
+  onChange(name: string | symbol): void {
+    if (!this.#context.recording.isSuspended) this.changed.add(name);
+  }
+
   onEnumeration(names: readonly (string | symbol)[]): void {
     if (!this.#context.recording.isOn) return;
     this.#enterPeriod();
@@ -93,15 +98,15 @@ export function hookVariables(context: HookContext): void {
     set(target, name, value, receiver) {
       // An object that inherits from the environment gets a property of its own.
       if (receiver !== proxy) return Reflect.set({}, name, value, receiver);
-      reads.changed.add(name);
+      reads.onChange(name);
       return Reflect.set(target, name, value);
     },
     defineProperty(target, name, descriptor) {
-      reads.changed.add(name);
+      reads.onChange(name);
       return Reflect.defineProperty(target, name, descriptor);
     },
     deleteProperty(target, name) {
-      reads.changed.add(name);
+      reads.onChange(name);
       return Reflect.deleteProperty(target, name);
     },
   };
@@ -110,10 +115,10 @@ export function hookVariables(context: HookContext): void {
   keepCloneable(proxy, env);
 }
 
-/** A proxy cannot be cloned, so the functions that clone get the real environment instead. */
-function keepCloneable(proxy: object, env: object): void {
+/** A proxy cannot be cloned, so the functions that clone get its target instead. */
+export function keepCloneable(proxy: object, target: object): void {
   function unwrap(value: unknown, depth: number = nodeObserverLimits.clonedDepth): unknown {
-    if (value === proxy) return env;
+    if (value === proxy) return target;
     if (typeof value !== "object" || value === null || depth === 0) return value;
     if (!Array.isArray(value) && Object.getPrototypeOf(value) !== Object.prototype) return value;
     let copy: object | undefined;

@@ -33,6 +33,7 @@ import { splitPerCall, type WithPerCall } from "./options/per-call-options.js";
 import { adaptErrorToFrontend } from "./report/advice.js";
 import { pickledFunction } from "./rerun/pickled-map.js";
 import type { UpdatePlan } from "./rerun/plan-report.js";
+import { programState } from "./rerun/program-state.js";
 import { type RestoredMap, restoreRun, type WhichMap, whichMapNames } from "./rerun/restore-run.js";
 import { MapRun } from "./run/map-run.js";
 import {
@@ -53,7 +54,7 @@ export interface ResumeRunOptions<E extends OnError = OnError>
     WhichMap {}
 
 /** The run that a map was opened from. */
-type EarlierRun = Pick<RestoredMap, "options" | "cwd">;
+type EarlierRun = Pick<RestoredMap, "options" | "cwd" | "program">;
 
 /** Passed to the constructor in place of arguments by the static factories, which build the inputs themselves. */
 class PrebuiltInputs {
@@ -397,7 +398,9 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   }
 
   #trialDefinition(python = this.#earlierRun?.options.python) {
-    return { fn: this.#fn, inputs: this.#inputs, cwd: this.#earlierRun?.cwd, options: { python } };
+    const { cwd, program: earlier } = this.#earlierRun ?? {};
+    const program = programState(earlier);
+    return { fn: this.#fn, inputs: this.#inputs, cwd, program, options: { python } };
   }
 
   /** Builds the map's definition from a snapshot of its current inputs and options. */
@@ -416,12 +419,15 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     const { options, requests } = split;
     const inputs = { ...snapshot, requests };
     const { client, signal, onProgress, ...data } = options;
+    const { update, acceptChanges } = options.resume ?? {};
     // Cached, since each job size may request the estimate.
     let estimate: Promise<MapEstimate> | undefined;
     return {
       fn,
       inputs,
-      cwd: this.#earlierRun?.cwd,
+      // A program may change its directory while the cluster starts.
+      cwd: this.#earlierRun?.cwd ?? (options.advice === undefined ? process.cwd() : undefined),
+      program: programState(this.#earlierRun?.program, Boolean(update || acceptChanges)),
       note: resumed?.note,
       delayedStart: { hasCome: false },
       keepsJobOptions: resumed !== undefined && rawOptions.jobOptions === undefined,

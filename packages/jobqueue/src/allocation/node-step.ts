@@ -1,8 +1,10 @@
 // Manages one `srun` process, whose job step runs the workers of one node.
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import type { Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import { withInherited } from "@acme/runtime";
 import type { Command } from "../drivers/driver.js";
 import { allocationLimits } from "./limits.js";
 import { stepEnvironment } from "./step-command.js";
@@ -19,7 +21,7 @@ export class NodeStep {
     try {
       // Use a separate session, so that Ctrl-C reaches only the map, which then stops its steps cleanly.
       this.#srun = spawn(file, args, {
-        env: stepEnvironment(command, process.env),
+        env: stepEnvironment(command, withInherited(process.env)),
         stdio: ["pipe", output, output],
         detached: true,
       });

@@ -5,7 +5,7 @@ import { mkdtemp, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { standardError } from "@acme/runtime";
+import { standardError, withInherited } from "@acme/runtime";
 import { cleanUp } from "@acme/runtime/files";
 import type { Command } from "../drivers/driver.js";
 import { CommandError } from "../errors.js";
@@ -79,7 +79,7 @@ async function spawnCommand(command: Command, timeout: number): Promise<string> 
   const { execa } = await import("execa");
   const result = await execa(file, args, {
     ...(stdin === undefined ? { stdin: "ignore" as const } : { input: stdin }),
-    env: commandEnvironment(command, process.env),
+    env: commandEnvironment(command, command.submitsTo ? withInherited(process.env) : process.env),
     extendEnv: false,
     timeout,
     maxBuffer: shellLimits.commandOutputBytes,

@@ -38,6 +38,11 @@ export type ServedFunction = (PythonImport | ServedFile) &
   Pick<PythonCallRules, "form"> & {
     /** Sources by absolute path, which are imported instead of those files, in child processes too. */
     readonly texts?: Readonly<Record<string, string>> | undefined;
+    /** What becomes `sys.argv`. Without `script`, its first item is the function's file. */
+    readonly commandLine?: {
+      readonly args: readonly string[];
+      readonly script?: string | undefined;
+    };
     /** The dimensions of one result, if results are stacked. */
     readonly rank?: number | undefined;
   };

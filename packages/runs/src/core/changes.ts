@@ -77,6 +77,7 @@ function valueChange(
   const newState = now[2];
   const doubt = (reason: string): Change => ({ verdict: "doubtful", reason });
   if (kind === "interpreter") return doubt(`the interpreter was ${oldState}, and is ${newState}`);
+  if (kind === "context") return doubt(`the ${name.slice(1)} changed`);
   if (kind === "program") return doubt(`${name} was ${oldState}, and is ${newState}`);
   if (kind === "result") {
     if (newState === noRun) return doubt(`the run ${shown(parseRead(name).folder)} is gone`);

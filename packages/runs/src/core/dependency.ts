@@ -33,6 +33,7 @@ export type NamesKind = "listing" | "glob";
  * - `size`, `age`: what the call asked of a file that it need not have read.
  * - `link`: the target of a link.
  * - `variable`: a hash of its value in the submitting program; empty if it is not set.
+ * - `context`: a hash of its command line or time zone; see {@link contextNames}.
  * - `module`: the hash of a module's text. `version`: the `code_hash` of the function and its scripts.
  * - `software`: the version of an installed package or program, named by its path.
  * - `program`: the file that the submitting program's PATH gives for a name.
@@ -46,6 +47,7 @@ export type ValueKind =
   | "age"
   | "link"
   | "variable"
+  | "context"
   | "module"
   | "version"
   | "software"
@@ -53,6 +55,9 @@ export type ValueKind =
   | "search"
   | "interpreter"
   | "result";
+
+/** Observers record these like variables, whose names cannot contain `=`. */
+export const contextNames = { commandLine: "=command line", timeZone: "=time zone" } as const;
 
 export type FileDependency = readonly [kind: FileKind, path: string, state: FileVersion];
 export type NamesDependency = readonly [kind: NamesKind, path: string, state: readonly string[]];

@@ -6,6 +6,7 @@ import { createRequire } from "node:module";
 import { hostname, userInfo } from "node:os";
 import { dirname, join } from "node:path";
 import type { Attributes } from "@acme/hdf5";
+import { publicCommandLine } from "@acme/runtime";
 import { readTextNow, tryLstat } from "@acme/runtime/files";
 import { decodeValue } from "@acme/serialize";
 import { publishRecord, readFrames } from "../files/frame-files.js";
@@ -37,7 +38,7 @@ export type SessionStart = ReturnType<typeof sessionStart> & {
 };
 
 /** @param command - the command line; for a detached run, the one that submitted it */
-export function sessionStart(command: readonly string[] = process.argv) {
+export function sessionStart(command: readonly string[] = publicCommandLine()) {
   return {
     user: userName(),
     host: hostname(),

@@ -290,8 +290,8 @@ export class GraphEncoder implements ValueWalk {
   }
 
   #writeContainer(parent: Container, key: string | number, value: object, depth: number): void {
-    // In an executor that observes variables, `process.env` is a proxy.
-    if (types.isProxy(value) && value !== process.env) {
+    // In an executor that is observed, these two are proxies.
+    if (types.isProxy(value) && value !== process.env && value !== process.argv) {
       throw this.unsupportedError(
         "PROXY",
         "value is a Proxy, whose handler exists only in this process",

@@ -1,5 +1,7 @@
 // Starts and signals a worker process on behalf of its nanny.
+
 import { type ChildProcess, fork } from "node:child_process";
+import { describeInherited, inheritedVariable } from "@acme/runtime";
 import { threadVariables, tsxIn } from "@acme/runtime/text";
 import { inheritedExecArgv } from "../exec/start.js";
 import { mallocVariables } from "../shell/process-memory.js";
@@ -147,7 +149,7 @@ export function spawnWorker(entry: string): ChildProcess {
   // Create a new process group, so that processes started by tasks can be killed with the worker.
   const child = fork(entry, executorArgs, {
     detached: true,
-    env: childEnvironment(process.env),
+    env: childEnvironment({ [inheritedVariable]: describeInherited(process.env), ...process.env }),
     execArgv,
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   });

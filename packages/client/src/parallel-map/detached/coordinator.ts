@@ -15,6 +15,7 @@ import { runWaitingSubmissions } from "../control/start-waiting.js";
 import { detachLimits } from "../core/detach-limits.js";
 import { snapshotInputs } from "../inputs/inputs.js";
 import type { Coordinator, MemoryKill } from "../options/coordinator-info.js";
+import { programState } from "../rerun/program-state.js";
 import { restoreSubmitted } from "../rerun/restore-run.js";
 import { MapRun } from "../run/map-run.js";
 import {
@@ -239,11 +240,14 @@ class RunCoordinator {
     const run = this.#run;
     process.chdir(run.cwd);
     const memoryKill = this.#findMemoryKill().catch(() => undefined);
-    const { fn, inputs, cwd, options: storedOptions } = await restoreSubmitted(run.folder, run);
+    const restored = await restoreSubmitted(run.folder, run);
+    const { fn, inputs, cwd, options: storedOptions } = restored;
     const { output, outputDir, resultShape, resultDtype } = storedOptions;
     const map = new MapRun({
       fn,
       cwd,
+      // A run of an earlier release has no stored arguments, and those of this process are acme's.
+      program: programState(restored.program ?? { args: [], names: [] }),
       inputs: snapshotInputs(fn, inputs),
       only: run.only,
       coordinator: this.#describeCoordinator(await memoryKill),

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { mkdir, open } from "node:fs/promises";
 import { hostname } from "node:os";
 import { OwnerToken } from "@acme/runs";
-import { standardError } from "@acme/runtime";
+import { publicCommandLine, standardError } from "@acme/runtime";
 import { pluralize } from "@acme/runtime/text";
 import { chooseProvider, startLocalCluster } from "../../cluster-provider.js";
 import { commandWarnings } from "../../command/command.js";
@@ -260,7 +260,7 @@ function createSubmission(
 
 function createRequest(
   run: Submission,
-  { options, inputs, only, cwd = process.cwd() }: MapDefinition,
+  { options, inputs, only, program, cwd = process.cwd() }: MapDefinition,
   { session, inputBytes }: RunSession,
   { thenCommand, coordinatorOptions }: DetachOnlyOptions,
 ): Omit<DetachRequest, "module"> {
@@ -283,8 +283,8 @@ function createRequest(
     only,
     cwd,
     options: { ...rest, interactive: false },
-    command: process.argv,
-    env: { ...process.env },
+    command: publicCommandLine(),
+    env: { ...(program?.variables ?? process.env) },
   };
 }
 

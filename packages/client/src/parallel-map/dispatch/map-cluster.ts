@@ -12,11 +12,11 @@ import {
   type FilePattern,
   fillPatterns,
   type Measured,
-  observeExecutor,
   readDeclared,
   returnResults,
   type SentCalls,
   type SubmittedScripts,
+  setUpExecutor,
   writeResults,
 } from "@acme/calls";
 import { internalKey, mapKeyPrefix } from "@acme/protocol";
@@ -58,6 +58,7 @@ import type { CallArgs } from "../inputs/call-source.js";
 import { taskResources } from "../options/cluster-options.js";
 import { type MapDefinition, storageRules } from "../options/compute-options.js";
 import { builtinValuesFor } from "../rerun/call-files.js";
+import { programState, sentProgram } from "../rerun/program-state.js";
 import { getStoredModules } from "../rerun/stored-code.js";
 import type { SessionFiles } from "../session/session-files.js";
 import { functionOnDask, jobInProcess, storingJob } from "./python-route.js";
@@ -102,7 +103,7 @@ export interface MapTask {
   readonly snapshot: Snapshot | undefined;
   /** The source of a JavaScript function's modules at submission. */
   readonly stored: StoredModules | undefined;
-  /** Makes an executor observe a JavaScript function, before it loads that function. */
+  /** Prepares an executor for a JavaScript function, before it loads that function. */
   readonly setUp: (() => void) | undefined;
   /** The scripts of a command. If one is edited, calls wait for the edit to be undone. */
   readonly scripts: SubmittedScripts | undefined;
@@ -166,10 +167,9 @@ export async function buildMapTask(
   const { handBackMs, handBackShare } = mapCoreLimits;
   const limits = isHere ? { throws: true } : { timeLimitMs, handBackMs, handBackShare };
   const files = readDeclared(options);
-  // A command sets its own working directory. A function needs a separate process for that, since threads
-  // share one.
   const isFunction = !isPython && commandSpec(fn) === undefined && ranks === undefined;
-  const changesCwd = isFunction && cwd !== process.cwd() && options.executor !== "thread";
+  const program = sentProgram(definition.program ?? programState(), isFunction ? cwd : undefined);
+  const isObserved = folder !== undefined;
   const share = callResourcesFor(definition);
   const scripts = folder && submittedScripts(definition, folder.files);
   const isUnmeasured = isHere || isOnDask || ranks !== undefined;
@@ -182,7 +182,7 @@ export async function buildMapTask(
     ...(definition.coordinator && { notesBegun: true }),
     ...(folder && { watch: folder.files.rules }),
     ...(files && !isOnDask && { declared: { ...files, folder: cwd } }),
-    ...(changesCwd && { cwd }),
+    ...(!isHere && !isOnDask && !commandSpec(fn)?.script && { program }),
     ...(share && { share }),
   };
   const task =
@@ -199,14 +199,14 @@ export async function buildMapTask(
     (definition.coordinator?.id ?? randomUUID()).replaceAll("-", ""),
   );
   const idOf = (index: number) => (folder === undefined ? index : taskIdAt(folder.calls, index));
-  const placement = taskOptions(definition, changesCwd || (isFunction && sharesGpus(definition)));
+  const placement = taskOptions(definition, isFunction && sharesGpus(definition));
   const limitsOf = inputs.requests && ((index: number) => limitsOfCall(definition, index));
   const batchMark = definition.coordinator ? `s${folder?.session}` : "";
   const common = {
     task,
     snapshot,
     stored,
-    setUp: folder && isFunction ? observeExecutor : undefined,
+    setUp: isFunction ? withFirstArgument(setUpExecutor, { program, isObserved }) : undefined,
     scripts,
     prefix,
     batchMark,

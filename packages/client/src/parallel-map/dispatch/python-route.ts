@@ -15,6 +15,7 @@ import { decodePython, loadConfig } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
 import { type PythonCallRules, readPythonPickle } from "@acme/python";
 import { readSource, type Source } from "@acme/runs";
+import { programArguments } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
 import { commandSpec } from "../../command/command.js";
 import { currentClient } from "../../current-client.js";
@@ -124,7 +125,7 @@ function resultForm(options: ComputeMapOptions): PythonCallRules["form"] {
  * @param sources - the user's modules as stored in the run; by default, the current files
  */
 export function jobInProcess(
-  definition: Pick<MapDefinition, "fn" | "options" | "cwd">,
+  definition: Pick<MapDefinition, "fn" | "options" | "cwd" | "program">,
   executable: string,
   sources?: readonly Source[],
 ): Pick<CallJob, "fn" | "prepare" | "python"> {
@@ -138,16 +139,23 @@ export function jobInProcess(
 
 /** Builds the spec from which a Python process loads the map's function. */
 export function buildPythonSpec(
-  { fn, options, cwd = process.cwd() }: Pick<MapDefinition, "fn" | "options" | "cwd">,
+  {
+    fn,
+    options,
+    program,
+    cwd = process.cwd(),
+  }: Pick<MapDefinition, "fn" | "options" | "cwd" | "program">,
   executable: string,
   sources?: readonly Source[],
 ): PythonSpec {
   const info = getPythonInfo(fn) as PythonFunctionInfo;
   const modules =
     sources ?? pythonCodeFiles(info.target).modules.flatMap((path) => readSource(path) ?? []);
+  const { args, script } = program ?? programArguments();
   const served = {
     ...functionWithPackage(info, cwd),
     texts: decodeSources(modules),
+    commandLine: { args, script },
     form: getPickled(fn) && options.output === "memory" ? "bytes" : resultForm(options),
     rank: resultRank(storageRules(options).layout?.slot),
   } as const;

@@ -62,6 +62,8 @@ export class TaskSender implements CallSender {
    */
   #retainedTask: FutureRecord | undefined;
   #hasReportedRemaining = false;
+  /** Set once a worker has found that its threads cannot have the program's directory or time zone. */
+  #executor: Pick<TaskOptions, "executor"> | undefined;
   /** The warning texts seen so far. They exclude call numbers, so that a repeated warning is printed once. */
   readonly #warnings = new Set<string>();
 
@@ -79,7 +81,7 @@ export class TaskSender implements CallSender {
     const optionsFor = (batch: CallBatch) => perTaskOptions(this.#task, batch);
     for (const group of groupBy(batches, (batch) => JSON.stringify(optionsFor(batch))).values()) {
       for (const { taskId } of group) this.#records.set(taskId, undefined);
-      const options = { ...this.#task.options, ...optionsFor(group[0]) };
+      const options = { ...this.#task.options, ...optionsFor(group[0]), ...this.#executor };
       this.#pack(group, callArgsOf, options).catch(this.#listener.onFatal);
     }
   }
@@ -199,6 +201,7 @@ export class TaskSender implements CallSender {
       // Only a task that ran is certain to be on the scheduler. Others may have been rejected or forgotten.
       if (!this.#forget(taskId, report !== undefined)) return;
       if (report !== undefined) return onReport(report);
+      if (getErrorCode(error) === "NEEDS_PROCESS") this.#executor = { executor: "process" };
       const type = this.#isForgotten(error, connection) ? "task-forgotten" : "task-failed";
       this.#reportNoResult(type, { taskId, indexes }, error).catch(this.#listener.onFatal);
     };
@@ -242,7 +245,7 @@ export class TaskSender implements CallSender {
    * just its dependencies.
    */
   #isForgotten(error: Error, connection: number): boolean {
-    if (getErrorCode(error) === "CALL_INTERRUPTED") return true;
+    if (["CALL_INTERRUPTED", "NEEDS_PROCESS"].includes(getErrorCode(error) ?? "")) return true;
     if (!(error instanceof CancelledError)) return false;
     if (error.reason === unknownKeyReason) return true;
     return error.reason === lostInputsReason && connection !== this.#session.connectionChanges;

@@ -21,6 +21,7 @@ import type { TaskOptions } from "../../task-options.js";
 import type { MapRules, RetryRules } from "../core/state.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import type { Inputs } from "../inputs/inputs.js";
+import type { ProgramState } from "../rerun/program-state.js";
 import { type MapClusterOptions, rejectConflicts, taskResources } from "./cluster-options.js";
 import type { Coordinator } from "./coordinator-info.js";
 import { optionLimits } from "./limits.js";
@@ -199,6 +200,8 @@ export interface MapDefinition {
   readonly options: ComputeMapOptions;
   /** The folder against which calls resolve relative paths; default: the working directory of this process. */
   readonly cwd?: string | undefined;
+  /** The command line, variables and time zone of the calls; default: those of this process. */
+  readonly program?: ProgramState | undefined;
   /** A message to print when the calls start. */
   readonly note?: string | undefined;
   /** Whether to call the function directly in this process, and rethrow its errors unchanged. */

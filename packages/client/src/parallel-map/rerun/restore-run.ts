@@ -20,6 +20,7 @@ import type { AllOptions } from "../../known-options.js";
 import { type Inputs, makeInputs } from "../inputs/inputs.js";
 import type { ComputeMapOptions } from "../options/compute-options.js";
 import { earlierOptions } from "../options/earlier-options.js";
+import { type StoredProgram, storedProgram, withArguments } from "./program-state.js";
 import { type Code, getStoredModules, restoreFunction } from "./stored-code.js";
 import { storedRequests } from "./stored-requests.js";
 
@@ -49,6 +50,7 @@ export interface RestoredMap {
   readonly inputs: Inputs;
   /** The working directory of the calls. */
   readonly cwd: string;
+  readonly program: StoredProgram | undefined;
   /** Where results go, and the resources, limits and retries that the run had. */
   readonly options: ComputeMapOptions;
 }
@@ -79,12 +81,13 @@ export async function restoreRun(
   const storedRun = await findRun(dir, which);
   const cwd = workingFolder(storedRun.run.place, storedRun.paths.folder);
   const move = moveBetween(storedRun.run.place?.cwd, cwd);
+  const program = storedProgram(storedRun);
   const inputs = {
-    ...(await restoreInputs(storedRun, { ...readOptions, move })),
+    ...(await withArguments(program, () => restoreInputs(storedRun, { ...readOptions, move }))),
     requests: storedRequests(storedRun),
   };
-  const fn =
-    which.fn ?? (await loadStoredFunction(storedRun, { move, reload: which.reload ?? false }));
+  const load = () => loadStoredFunction(storedRun, { move, reload: which.reload ?? false });
+  const fn = which.fn ?? (await withArguments(program, load));
   const { layout, dtype, kind } = storedRun.rules;
   const shape = layout?.slot.slice() as (number | null)[] | undefined;
   const options = {
@@ -94,7 +97,7 @@ export async function restoreRun(
     resultShape: layout === null ? undefined : shape?.toSpliced(layout.stackAt, 0, null),
     resultDtype: dtype ?? undefined,
   };
-  return { fn, inputs, cwd, options };
+  return { fn, inputs, cwd, program, options };
 }
 
 /**

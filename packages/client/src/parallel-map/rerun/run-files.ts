@@ -1,5 +1,6 @@
 // Gathers the evidence for a plan: what a run has recorded of its dependencies, and their state today. This is
 // done both before and after the calls run.
+
 import { isAbsolute } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
@@ -36,6 +37,7 @@ import { linesAfterCalls } from "./ended-calls.js";
 import { ModuleEdits } from "./module-edits.js";
 import { NamedFiles } from "./named-files.js";
 import { listNearby, nearbyRoots } from "./nearby-files.js";
+import { programState } from "./program-state.js";
 import { runsStoredModules } from "./python-files.js";
 import { type MapSettings, mapSettings } from "./settings.js";
 import { isProgramAsPlanned, lookAtToday } from "./today.js";
@@ -137,7 +139,8 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
   const isIgnored = ignoreMatcher(map.options.ignore ?? run.ignore, cwd);
   const storedModules = runsStoredModules(map) ? new Map(record.watched?.sources) : undefined;
   const observedSinceMs = record.watched?.observedSinceMs ?? Infinity;
-  const today = lookAtToday({ survey, record, settings, storedModules, runParts });
+  const { program = programState() } = map;
+  const today = lookAtToday({ survey, record, settings, program, storedModules, runParts });
   let nearby: { readonly listing: Listing | undefined } | undefined;
   let namedPaths: ReadonlySet<string> | undefined;
   return {

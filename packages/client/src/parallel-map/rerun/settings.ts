@@ -61,7 +61,9 @@ export function mapSettings(map: MapInFolder, scripts: readonly string[]): MapSe
   const hasOwnPath = texts.some(({ text, isShell }) => isShell && setsSearchPath.test(text));
   return {
     entries: [
-      ...names.map((name): ValueDependency => ["variable", name, variableState(name)]),
+      ...names.map(
+        (name): ValueDependency => ["variable", name, variableState(name, map.program?.variables)],
+      ),
       ...searchEntries(cwd),
     ],
     searchPath: hasOwnPath ? undefined : ownPath,

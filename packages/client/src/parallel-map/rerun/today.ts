@@ -1,4 +1,5 @@
 // Answers a plan's questions about the present state of files, variables and software.
+
 import { delimiter, dirname } from "node:path";
 import { currentValue, findProgram, variableState } from "@acme/calls";
 import {
@@ -11,12 +12,14 @@ import {
 } from "@acme/runs";
 import { tryLstat } from "@acme/runtime/files";
 import { getOrInsert } from "@acme/runtime/values";
+import { contextStates, type ProgramState } from "./program-state.js";
 import type { MapSettings } from "./settings.js";
 
 interface TodaySources {
   readonly survey: FileSurvey;
   readonly record: FileRecord;
   readonly settings: MapSettings;
+  readonly program: ProgramState;
   /** The hashes of the stored modules, if calls run those and not the files. */
   readonly storedModules: ReadonlyMap<string, string> | undefined;
   /** The states of what calls have read of other runs. */
@@ -38,11 +41,12 @@ export function isProgramAsPlanned(
 }
 
 export function lookAtToday(sources: TodaySources): Today {
-  const { survey, record, settings, storedModules, runParts } = sources;
+  const { survey, record, settings, program, storedModules, runParts } = sources;
   const names = new Map<string, readonly string[]>();
   const values = new Map<string, string | undefined>();
   const readValue: Today["value"] = (kind, name) => {
-    if (kind === "variable") return variableState(name);
+    if (kind === "variable") return variableState(name, program.variables);
+    if (kind === "context") return contextStates(program).get(name);
     if (kind === "result") return runParts.get(name);
     if (kind === "module") return storedModules?.get(name) ?? survey.hashOf(name) ?? "";
     if (kind === "interpreter" || kind === "search")

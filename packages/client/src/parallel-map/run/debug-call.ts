@@ -1,6 +1,7 @@
 // Reruns one call of a stored run in this process, for `acme debug`. It uses the same task as workers do,
 // but with the current code and the user's terminal, and stores no result or log. Changes the process's
 // working directory and environment.
+
 import { inspect } from "node:util";
 import { callAttachedPython, runAttachedProgram } from "@acme/calls";
 import { ArgumentError } from "@acme/protocol";
@@ -13,6 +14,7 @@ import {
   type WhichRun,
   workingFolder,
 } from "@acme/runs";
+import { setProgramArguments } from "@acme/runtime";
 import { shortenEnd, threadVariables } from "@acme/runtime/text";
 import { holdsSourceText } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
@@ -25,6 +27,7 @@ import { OtherUsersRunError } from "../errors/map-errors.js";
 import { adaptErrorToFrontend } from "../report/advice.js";
 import { stackText } from "../report/failure-text.js";
 import { shownArgumentsText, toShownArguments } from "../report/shown-arguments.js";
+import { programState, storedProgram } from "../rerun/program-state.js";
 import { type RestoredMap, restoreRun } from "../rerun/restore-run.js";
 import { isRestored, serializeCode } from "../rerun/stored-code.js";
 import { positionOfCall } from "../status/find-call.js";
@@ -119,10 +122,15 @@ function assertDebuggable(storedRun: StoredRun): void {
 }
 
 /** Restores the map after setting the working directory and environment, which modules may read when they load. */
-async function restoreInProcess({ run, paths }: StoredRun, print: DebugOptions["tell"]) {
+async function restoreInProcess(storedRun: StoredRun, print: DebugOptions["tell"]) {
+  const { run, paths } = storedRun;
   const cwd = workingFolder(run.place, paths.folder);
   if (cwd !== process.cwd()) print(`working in ${cwd}`);
   process.chdir(cwd);
+  const { args, script, variables } = programState(storedProgram(storedRun));
+  setProgramArguments({ args, script });
+  process.argv.splice(2, Infinity, ...args);
+  if (variables.TZ !== undefined) process.env.TZ = variables.TZ;
   // Use the same thread limits as a worker.
   for (const name of threadVariables) process.env[name] ??= "1";
   return restoreRun(paths.folder, { name: paths.name, reload: true }, { reload: true });
@@ -180,7 +188,7 @@ async function attachedRunner(run: RestoredMap, options: DebugOptions): Promise<
     const interpreter = options.python ?? (run.options.python || true);
     // Without stored texts, modules are imported from their files.
     const { executable } = await findInterpreter(interpreter, pythonInfo, search);
-    const spec = buildPythonSpec(run, executable, []);
+    const spec = buildPythonSpec({ ...run, program: undefined }, executable, []);
     return (...inputs: unknown[]) => callAttachedPython(spec, inputs, handOverTerminal());
   }
   if (program !== undefined) {

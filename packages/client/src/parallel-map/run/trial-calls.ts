@@ -48,14 +48,21 @@ export async function dryRun(definition: TrialDefinition): Promise<DryRunReport>
   return { index, seconds, memoryBytes: call.usage?.peakBytes ?? rssGrowth };
 }
 
-type TrialDefinition = Pick<MapDefinition, "fn" | "inputs" | "options" | "cwd">;
+type TrialDefinition = Pick<MapDefinition, "fn" | "inputs" | "options" | "cwd" | "program">;
 
 /** Prepares a Python function for a trial call. Returns undefined for other functions. */
-async function preparePythonJob({ fn, inputs, cwd, options: { python } }: TrialDefinition) {
+async function preparePythonJob({
+  fn,
+  inputs,
+  cwd,
+  program,
+  options: { python },
+}: TrialDefinition) {
   const definition = {
     fn,
     inputs,
     cwd,
+    program,
     options: { python, output: "none" },
     isHere: true,
   } as const;

@@ -18,6 +18,7 @@ import {
   taskIdAt,
 } from "@acme/runs";
 import { makeSubfolder } from "@acme/runtime/files";
+import { storeProgram } from "../rerun/program-state.js";
 import { storeRequests } from "../rerun/stored-requests.js";
 import { indexRun } from "../status/run-index.js";
 import type { OwnedRun } from "./open-run.js";
@@ -69,6 +70,7 @@ export async function acceptRun(
       if (nextRun.run.output === "packed" && state.replaced.isTooLarge)
         await deleteReplaced(owner, nextRun);
       await storeRequests(owner, nextRun, planned.requests);
+      storeProgram(owner, nextRun, files.program);
       if (planned.objectFiles !== undefined)
         await dropObjects(owner, nextRun.paths, planned.objectFiles);
       // Not awaited: a slow home folder must not hold up the map.

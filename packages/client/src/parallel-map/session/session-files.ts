@@ -2,7 +2,14 @@
 // while the cluster starts, tells workers what to watch, and finally detects changes made during the calls.
 
 import { join } from "node:path";
-import { hashFile, machineId, readDeclared, variableState, type WatchRules } from "@acme/calls";
+import {
+  hashFile,
+  machineId,
+  readDeclared,
+  VariableLostError,
+  variableState,
+  type WatchRules,
+} from "@acme/calls";
 import {
   FileRecord,
   type FileStamp,
@@ -34,9 +41,11 @@ import { displayPath } from "../rerun/call-files.js";
 import { commandCodeFiles } from "../rerun/code-files.js";
 import { listNearby, nearbyRoots } from "../rerun/nearby-files.js";
 import { entriesPerCall, expectedGap, isObservationOn, runsOnDask } from "../rerun/observation.js";
+import { contextStates, type ProgramState, programState } from "../rerun/program-state.js";
 import { runsStoredModules } from "../rerun/python-files.js";
 import { spellChoices } from "../rerun/refusal.js";
 import { ignoreMatcher, inspectFiles, type RunFiles } from "../rerun/run-files.js";
+import type { MapSettings } from "../rerun/settings.js";
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 import { recordListings, recordPlan, textsToKeep } from "./record-plan.js";
@@ -62,6 +71,14 @@ export const hashOnWorkers =
 
 const storedSources = ({ paths }: OwnedRun["storedRun"], { watched }: FileRecord): Source[] =>
   (watched?.sources ?? []).map(([path, sha256]) => storedSource(paths, path, sha256));
+
+/** A command's variables are known from its text. A function's are found by its calls, which then fail. */
+function assertNoneLost({ fn, program }: MapOnDisk, { entries }: MapSettings): void {
+  // A batch script checks what it has inherited itself.
+  if (commandSpec(fn)?.script) return;
+  const lost = entries.find(([kind, name]) => kind === "variable" && program?.lost.includes(name));
+  if (lost !== undefined) throw new VariableLostError(lost[1]);
+}
 
 export class SessionFiles {
   readonly record: FileRecord;
@@ -110,6 +127,7 @@ export class SessionFiles {
       plan: { pending, staleOutputs },
       lookedMs,
     } = planned.compared;
+    if (pending.length > 0) assertNoneLost(map, files.settings);
     recordPlan(map, planned.compared, storedRun.run.revision ?? 0);
     const modules = new Set([...codeFiles.modules, ...files.evidence.observations.modulePaths()]);
     const sources = runsStoredModules(map)
@@ -143,6 +161,10 @@ export class SessionFiles {
     return { sources: main ? [...this.sources, main] : this.sources, earlierTexts };
   }
 
+  get program(): ProgramState {
+    return this.#map.program ?? programState();
+  }
+
   /** The rules for observing calls on workers. Undefined on Dask's workers, and for a run that 0.2 has detached. */
   get rules(): WatchRules | undefined {
     const { fn, options, cwd, inputs } = this.#map;
@@ -151,6 +173,10 @@ export class SessionFiles {
     const { watched } = this.record;
     if (watched === undefined || runsOnDask(this.#map)) return undefined;
     const { lookedMs, machine, searchPath, shared, staleOutputs = [] } = watched;
+    const { program } = this;
+    const states = Object.keys(program.variables).map(
+      (name) => [name, variableState(name, program.variables)] as const,
+    );
     const resultPrefixes = [`${paths.name}_`, `.${paths.name}`].map((name) =>
       join(paths.payload, name),
     );
@@ -168,8 +194,8 @@ export class SessionFiles {
       preloads: !watched.isObservingOff,
       entriesPerCall: entriesPerCall(inputs.count),
       sources: new Map(watched.sources),
-      // A coordinator has the environment of the program that submitted its run.
-      variables: new Map(Object.keys(process.env).map((name) => [name, variableState(name)])),
+      variables: new Map([...states, ...contextStates(program)]),
+      lostVariables: program.lost,
       command: commandSpec(fn),
       declared: readDeclared(options),
     };

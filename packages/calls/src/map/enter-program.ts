@@ -1,0 +1,105 @@
+// Gives an executor the working directory, variables, time zone and arguments of the program that sends it a
+// map. They stay until another map needs others, since modules keep what they have read of them.
+import { statSync } from "node:fs";
+import { isMainThread } from "node:worker_threads";
+import { AcmeError } from "@acme/protocol";
+import { inheritedVariable, systemTimeZone } from "@acme/runtime";
+import { runningTask } from "@acme/runtime/task";
+import { orElse } from "@acme/runtime/values";
+import { hasUsersCode } from "../observe/node-packages.js";
+import { nodeRecorder } from "../observe/node-records.js";
+import {
+  type ProgramVariables,
+  type VariableChanges,
+  variableChanges,
+  type WorkerVariables,
+} from "./variable-changes.js";
+
+/** What a map's calls get of the program. */
+export interface SentProgram extends ProgramVariables {
+  /** Tells maps apart, so that only their first task in an executor compares anything. */
+  readonly id: string;
+  /** Only for a JavaScript function. Python and commands get theirs when their process starts. */
+  readonly inExecutor?: { readonly cwd: string; readonly args: readonly string[] } | undefined;
+}
+
+/** Makes the map send its tasks again, to child processes. Users never see it. */
+class NeedsProcessError extends AcmeError {
+  readonly code = "NEEDS_PROCESS";
+
+  constructor() {
+    super("the calls need another working directory or time zone, which a thread cannot have");
+  }
+}
+
+interface ExecutorState {
+  readonly worker: WorkerVariables;
+  /** The latest map that has entered. */
+  id: string;
+  changes: VariableChanges;
+  args: readonly string[];
+}
+
+// A registered symbol, because a client's copy of this package need not be the one that is already loaded.
+const stateKey = Symbol.for("acme.enteredProgram");
+const holder = globalThis as { [stateKey]?: ExecutorState };
+
+function initialState(): ExecutorState {
+  const { [inheritedVariable]: inherited = "", ...variables } = process.env;
+  // Workers that a call starts inherit from this executor, and must describe that.
+  delete process.env[inheritedVariable];
+  // Those of a process executor are acme's.
+  process.argv.splice(2);
+  const worker = { variables, inherited, systemTimeZone: systemTimeZone() };
+  return { worker, id: "", changes: new Map(), args: [] };
+}
+
+const changesText = (changes: VariableChanges): string => JSON.stringify([...changes].sort());
+
+/** The variables in which this executor differs from its worker, as one string. */
+export const programVariablesText = (): string =>
+  changesText(holder[stateKey]?.changes ?? new Map());
+
+/**
+ * Does nothing outside an executor.
+ *
+ * @throws the errors that move the task to a new executor, or to a child process
+ */
+export function enterProgram(program: SentProgram): void {
+  if (holder[stateKey]?.id === program.id || runningTask()?.replaceExecutor === undefined) return;
+  const recorder = nodeRecorder();
+  if (recorder === undefined) enter(program);
+  else recorder.unrecorded(() => enter(program));
+}
+
+function enter(program: SentProgram): void {
+  holder[stateKey] ??= initialState();
+  const state = holder[stateKey];
+  const changes = variableChanges(program, state.worker);
+  const { cwd, args = state.args } = program.inExecutor ?? {};
+  const changesFolder = cwd !== undefined && isAnotherFolder(cwd);
+  if (program.inExecutor && !isMainThread && (changesFolder || changes.has("TZ")))
+    throw new NeedsProcessError();
+  const isSame =
+    changesText(changes) === changesText(state.changes) &&
+    JSON.stringify(args) === JSON.stringify(state.args);
+  if ((changesFolder || !isSame) && hasUsersCode())
+    runningTask()?.replaceExecutor?.("its modules were loaded in another environment");
+  if (changesFolder) process.chdir(cwd);
+  if (!isSame) {
+    const undone = [...state.changes.keys()].map((name) => [name, state.worker.variables[name]]);
+    for (const [name, value] of [...undone, ...changes] as [string, string | undefined][]) {
+      if (value === undefined) delete process.env[name];
+      else process.env[name] = value;
+    }
+    // The script stays acme's. Otherwise a module that tests whether it is the main one would run the program.
+    process.argv.splice(2, Infinity, ...args);
+  }
+  Object.assign(state, { id: program.id, changes, args });
+}
+
+/** A worker that lacks the folder keeps its own. */
+function isAnotherFolder(path: string): boolean {
+  const [wanted, own] = [path, "."].map((one) => orElse(() => statSync(one), undefined));
+  return wanted !== undefined && (wanted.ino !== own?.ino || wanted.dev !== own.dev);
+}

@@ -1,0 +1,82 @@
+// Decides which variables of a worker must change so that calls get those of the program.
+import { readInherited, timeZoneName } from "@acme/runtime";
+import { type Environment, isUsersVariable } from "../observe/variables.js";
+
+/** New values by name. Undefined removes a variable. */
+export type VariableChanges = ReadonlyMap<string, string | undefined>;
+
+/** The variables and the time zone of a program. */
+export interface ProgramVariables {
+  readonly variables: Environment;
+  /** Undefined if it has no `TZ`, and its machine does not name the zone. */
+  readonly timeZone: string | undefined;
+}
+
+/** A worker as it was started. */
+export interface WorkerVariables {
+  readonly variables: Environment;
+  /** The description of the environment that it was started from, or "" if that is unknown. */
+  readonly inherited: string;
+  readonly systemTimeZone: string | undefined;
+}
+
+const isSearchPath = (name: string): boolean => /^(?:LD_LIBRARY_|PYTHON)?PATH$/.test(name);
+
+/** Sites, launchers and Node set these for each job, rank or process. */
+const nodeVariables =
+  /^(?:(?:LOCAL_?)?SCRATCH|TE?MP|HOST|ENVIRONMENT|NODE_(?:OPTIONS|CHANNEL_\w+|UNIQUE_ID))$|^(?:MV2|I_MPI|MPI|HYDRA|PALS|LSF|MALLOC)_/;
+
+/** Whether a variable is the program's to decide, as opposed to describing a job, a node or a login. */
+export const isProgramsVariable = (name: string): boolean =>
+  isSearchPath(name) ||
+  name.startsWith("LC_") ||
+  (isUsersVariable(name) && !nodeVariables.test(name));
+
+/** Whether this is a job that began with a fresh environment, which its prologue has filled. */
+const isFreshJob = (env: Environment): boolean =>
+  (env.PBS_JOBID ?? env.JOB_ID ?? env.LSB_JOBID ?? env.OAR_JOB_ID ?? env._CONDOR_JOB_AD) !==
+    undefined || !(env.SLURM_EXPORT_ENV ?? "ALL").startsWith("ALL");
+
+export function variableChanges(
+  program: ProgramVariables,
+  worker: WorkerVariables,
+): VariableChanges {
+  const wanted = wantedValue(worker);
+  const changes = new Map<string, string | undefined>();
+  for (const name of Object.keys({ ...worker.variables, ...program.variables })) {
+    const own = worker.variables[name];
+    if (!isProgramsVariable(name) || program.variables[name] === own) continue;
+    const value = wanted(name, program.variables[name], own);
+    if (value !== own) changes.set(name, value);
+  }
+  // A node's own zone need not be that of the program's machine.
+  const isUnset = (changes.has("TZ") ? changes.get("TZ") : worker.variables.TZ) === undefined;
+  const [zone, nodeZone] = [program.timeZone, worker.systemTimeZone];
+  if (isUnset && zone && nodeZone && timeZoneName(zone) !== timeZoneName(nodeZone))
+    changes.set("TZ", zone);
+  return changes;
+}
+
+type Value = string | undefined;
+
+function wantedValue({ inherited, variables }: WorkerVariables) {
+  const wasInherited = inherited === "" ? undefined : readInherited(inherited);
+  const isFresh = isFreshJob(variables);
+  return (name: string, value: Value, own: Value): Value => {
+    if (wasInherited === undefined) {
+      if (isSearchPath(name)) return own;
+      return isFresh ? (own ?? value) : (value ?? own);
+    }
+    // The program has not changed it, so the difference comes from a prologue or the node.
+    if (wasInherited(name, value)) return own;
+    const hasOwnFolders = isSearchPath(name) && own !== undefined && !wasInherited(name, own);
+    return hasOwnFolders ? withFoldersOf(value, own) : value;
+  };
+}
+
+/** Puts the program's further folders ahead of a search path that a prologue has extended. */
+function withFoldersOf(programPath: Value, workerPath: string): string {
+  const own = workerPath.split(":");
+  const added = programPath?.split(":").filter((folder) => !own.includes(folder)) ?? [];
+  return [...added, ...own].join(":");
+}

@@ -1,0 +1,111 @@
+// The command line, time zone and variables that a map's calls get from the program, and what a run stores of
+// them for `acme resume`.
+import { hash, randomUUID } from "node:crypto";
+import { readFileSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { isProgramsVariable, type SentProgram } from "@acme/calls";
+import { contextNames, type Ownership, type StoredRun } from "@acme/runs";
+import {
+  type ProgramArguments,
+  programArguments,
+  systemTimeZone,
+  timeZoneName,
+} from "@acme/runtime";
+import { removeFileSync, systemErrorCode } from "@acme/runtime/files";
+
+export interface ProgramState
+  extends ProgramArguments,
+    Pick<SentProgram, "timeZone" | "variables"> {
+  /** What the program of a resumed run had, and this process lacks. A call that reads one of them fails. */
+  readonly lost: readonly string[];
+}
+
+/** The values of variables may be secret, so only their names are stored. */
+export interface StoredProgram extends ProgramArguments {
+  readonly timeZone?: string | undefined;
+  readonly names: readonly string[];
+}
+
+const storedPath = ({ paths }: StoredRun): string => join(paths.records, "program.json");
+
+/**
+ * @param earlier - the program that started the run, if this one resumes it
+ * @param acceptsLosses - whether the user has chosen to go on with today's variables
+ */
+export function programState(earlier?: StoredProgram, acceptsLosses = false): ProgramState {
+  const variables = { ...process.env };
+  const ownZone = variables.TZ ?? systemTimeZone();
+  const { args, script } = earlier ?? programArguments();
+  const timeZone = earlier?.timeZone ?? ownZone;
+  if (timeZone !== undefined && timeZoneName(timeZone) !== timeZoneName(ownZone ?? ""))
+    variables.TZ = timeZone;
+  const lost = acceptsLosses ? [] : (earlier?.names ?? []).filter((name) => !(name in variables));
+  return { args, script, timeZone, variables, lost };
+}
+
+/**
+ * Leaves out the variables that workers would not take anyway.
+ *
+ * @param cwd - only for a function that runs in the executor itself
+ */
+export function sentProgram(
+  { args, variables, timeZone }: ProgramState,
+  cwd?: string,
+): SentProgram {
+  const inExecutor = cwd === undefined ? undefined : { cwd, args };
+  const entries = Object.entries(variables).filter(([name]) => isProgramsVariable(name));
+  return { id: randomUUID(), variables: Object.fromEntries(entries), timeZone, inExecutor };
+}
+
+/** The states of the dependencies of the kind `context`, by name. */
+export const contextStates = ({ args, timeZone = "" }: ProgramState): Map<string, string> =>
+  new Map([
+    [contextNames.commandLine, hash("sha256", JSON.stringify(args)).slice(0, 16)],
+    [contextNames.timeZone, hash("sha256", timeZoneName(timeZone)).slice(0, 16)],
+  ]);
+
+/** Only the owner can read the file, since a command line may hold a key. */
+export function storeProgram(owner: Ownership, storedRun: StoredRun, program: ProgramState): void {
+  const { args, script, timeZone, variables, lost } = program;
+  // Keep the record of another user, who can still resume with it.
+  if (lost.includes(contextNames.commandLine)) return;
+  const names = [...Object.keys(variables), ...lost].filter(
+    (name) => name !== "TZ" && isProgramsVariable(name),
+  );
+  const stored: StoredProgram = { args, script, timeZone, names };
+  const temporary = join(storedRun.paths.records, `.program.json.${randomUUID()}.tmp`);
+  owner.refuseUnlessHeld();
+  try {
+    writeFileSync(temporary, JSON.stringify(stored), { mode: 0o600, flush: storedRun.run.fsync });
+    renameSync(temporary, storedPath(storedRun));
+  } finally {
+    removeFileSync(temporary);
+  }
+}
+
+/** Returns undefined for a run of an earlier release. If the record cannot be read, the command line is lost. */
+export function storedProgram(storedRun: StoredRun): StoredProgram | undefined {
+  try {
+    const { args, script, timeZone, names } = JSON.parse(
+      readFileSync(storedPath(storedRun), "utf8"),
+    );
+    return { args: [...args], script, timeZone, names: [...names] };
+  } catch (error) {
+    if (systemErrorCode(error) === "ENOENT") return undefined;
+    return { args: [], names: [contextNames.commandLine] };
+  }
+}
+
+/** Loads modules with a run's command line, since they may parse it and reject the flags of `acme resume`. */
+export async function withArguments<T>(
+  program: ProgramArguments | undefined,
+  load: () => Promise<T>,
+): Promise<T> {
+  if (program === undefined) return load();
+  const own = process.argv.splice(2, Infinity, ...program.args);
+  try {
+    return await load();
+  } finally {
+    process.argv.splice(2, Infinity, ...own);
+  }
+}
