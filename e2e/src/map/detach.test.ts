@@ -103,7 +103,8 @@ it("names the owner of another user's run, and asks before it loads their code",
 });
 
 itInSoak("stops with the reason after three crashes without a finished call", async () => {
-  const crash = 'if (process.argv.includes("process")) process.abort(); export default (x) => x;';
+  const crash =
+    "if (/coordinator/.test(process.argv[1])) process.abort(); export default (x) => x;";
   put("crash.mjs", crash.replace("process.abort()", '{ console.error("boom"); process.exit(7); }'));
   await acme.run("map", "crash.mjs", ...detach.slice(5));
   const { exitCode, stderr } = await acme.run("results", "out", "--wait");
@@ -122,7 +123,7 @@ itInSoak(
       import { Socket } from "node:net";
       import { isMainThread } from "node:worker_threads";
       const { connect } = Socket.prototype;
-      if (process.argv.includes("process") && isMainThread && !existsSync("stalled")) {
+      if (/coordinator/.test(process.argv[1]) && isMainThread && !existsSync("stalled")) {
         Socket.prototype.connect = function (...args) {
           Socket.prototype.connect = connect;
           writeFileSync("stalled", "");

@@ -1,11 +1,10 @@
 // Gives an executor the working directory, variables, time zone and arguments of the program that sends it a
 // map. They stay until another map needs others, since modules keep what they have read of them.
-import { statSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";
 import { AcmeError } from "@acme/protocol";
 import { inheritedVariable, systemTimeZone } from "@acme/runtime";
+import { existsNow, isSameFile } from "@acme/runtime/files";
 import { runningTask } from "@acme/runtime/task";
-import { orElse } from "@acme/runtime/values";
 import { hasUsersCode } from "../observe/node-packages.js";
 import { nodeRecorder } from "../observe/node-records.js";
 import {
@@ -99,7 +98,4 @@ function enter(program: SentProgram): void {
 }
 
 /** A worker that lacks the folder keeps its own. */
-function isAnotherFolder(path: string): boolean {
-  const [wanted, own] = [path, "."].map((one) => orElse(() => statSync(one), undefined));
-  return wanted !== undefined && (wanted.ino !== own?.ino || wanted.dev !== own.dev);
-}
+const isAnotherFolder = (path: string): boolean => !isSameFile(path, ".") && existsNow(path);

@@ -1,3 +1,4 @@
+// Which variables of a worker give way to those of the program.
 import { describeInherited } from "@acme/runtime";
 import { expect, it } from "vitest";
 import type { Environment } from "../observe/variables.js";

@@ -23,14 +23,16 @@ export interface WorkerVariables {
 const isSearchPath = (name: string): boolean => /^(?:LD_LIBRARY_|PYTHON)?PATH$/.test(name);
 
 /** Sites, launchers and Node set these for each job, rank or process. */
-const nodeVariables =
-  /^(?:(?:LOCAL_?)?SCRATCH|TE?MP|HOST|ENVIRONMENT|NODE_(?:OPTIONS|CHANNEL_\w+|UNIQUE_ID))$|^(?:MV2|I_MPI|MPI|HYDRA|PALS|LSF|MALLOC)_/;
+const nodeVariables = [
+  /^(?:(?:LOCAL_?)?SCRATCH|TE?MP|HOST|NODE_(?:OPTIONS|CHANNEL_\w+|UNIQUE_ID))$/,
+  /^(?:MV2|I_MPI|MPI|PALS|LSF|MALLOC)_/,
+];
 
 /** Whether a variable is the program's to decide, as opposed to describing a job, a node or a login. */
 export const isProgramsVariable = (name: string): boolean =>
   isSearchPath(name) ||
   name.startsWith("LC_") ||
-  (isUsersVariable(name) && !nodeVariables.test(name));
+  (isUsersVariable(name) && !nodeVariables.some((pattern) => pattern.test(name)));
 
 /** Whether this is a job that began with a fresh environment, which its prologue has filled. */
 const isFreshJob = (env: Environment): boolean =>

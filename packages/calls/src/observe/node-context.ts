@@ -4,8 +4,34 @@ import { type AnyFunction, type HookContext, intercept } from "./node-intercept.
 import { keepCloneable } from "./node-variables.js";
 
 /** Many other packages look for a flag such as `--no-color`, which changes no result. */
-const parserPattern =
-  /\/node_modules\/(?:commander|yargs[\w-]*|meow|cac|arg|args|argparse|sade|citty|cleye|clipanion|command-line-args|nopt|nconf|convict|rc|config|docopt|zx|@oclif)\//;
+const parsers = [
+  ...[
+    "commander",
+    "yargs",
+    "yargs-parser",
+    "meow",
+    "cac",
+    "arg",
+    "args",
+    "argparse",
+    "sade",
+    "citty",
+    "cleye",
+  ],
+  ...[
+    "clipanion",
+    "command-line-args",
+    "nopt",
+    "nconf",
+    "convict",
+    "rc",
+    "config",
+    "docopt",
+    "zx",
+    "@oclif",
+  ],
+];
+const parserPattern = new RegExp(`/node_modules/(?:${parsers.join("|")})/`);
 
 export function hookArguments({ recording, findCaller }: HookContext): void {
   const { argv } = process;

@@ -30,10 +30,10 @@ import {
 } from "./options/compute-options.js";
 import { type ResumeContext, resumedOptions } from "./options/earlier-options.js";
 import { splitPerCall, type WithPerCall } from "./options/per-call-options.js";
+import { programState } from "./options/program-state.js";
 import { adaptErrorToFrontend } from "./report/advice.js";
 import { pickledFunction } from "./rerun/pickled-map.js";
 import type { UpdatePlan } from "./rerun/plan-report.js";
-import { programState } from "./rerun/program-state.js";
 import { type RestoredMap, restoreRun, type WhichMap, whichMapNames } from "./rerun/restore-run.js";
 import { MapRun } from "./run/map-run.js";
 import {

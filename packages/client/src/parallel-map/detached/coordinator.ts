@@ -15,7 +15,7 @@ import { runWaitingSubmissions } from "../control/start-waiting.js";
 import { detachLimits } from "../core/detach-limits.js";
 import { snapshotInputs } from "../inputs/inputs.js";
 import type { Coordinator, MemoryKill } from "../options/coordinator-info.js";
-import { programState } from "../rerun/program-state.js";
+import { programState } from "../options/program-state.js";
 import { restoreSubmitted } from "../rerun/restore-run.js";
 import { MapRun } from "../run/map-run.js";
 import {

@@ -21,11 +21,11 @@ import type { TaskOptions } from "../../task-options.js";
 import type { MapRules, RetryRules } from "../core/state.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import type { Inputs } from "../inputs/inputs.js";
-import type { ProgramState } from "../rerun/program-state.js";
 import { type MapClusterOptions, rejectConflicts, taskResources } from "./cluster-options.js";
 import type { Coordinator } from "./coordinator-info.js";
 import { optionLimits } from "./limits.js";
 import { getOptionCheck } from "./option-checks.js";
+import type { ProgramState } from "./program-state.js";
 
 /** Progress of a map, as passed to `onProgress`. */
 export interface MapProgress {

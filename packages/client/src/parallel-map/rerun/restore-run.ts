@@ -20,7 +20,7 @@ import type { AllOptions } from "../../known-options.js";
 import { type Inputs, makeInputs } from "../inputs/inputs.js";
 import type { ComputeMapOptions } from "../options/compute-options.js";
 import { earlierOptions } from "../options/earlier-options.js";
-import { type StoredProgram, storedProgram, withArguments } from "./program-state.js";
+import { type StoredProgram, storedProgram, withArguments } from "../options/program-state.js";
 import { type Code, getStoredModules, restoreFunction } from "./stored-code.js";
 import { storedRequests } from "./stored-requests.js";
 

@@ -29,6 +29,7 @@ import {
 import picomatch from "picomatch";
 import { commandSpec } from "../../command/command.js";
 import type { MapInFolder } from "../options/compute-options.js";
+import { programState } from "../options/program-state.js";
 import { arrayFacts } from "./array-facts.js";
 import { displayPath, type NeededFiles } from "./call-files.js";
 import { type CodeFiles, hashedFiles } from "./code-files.js";
@@ -37,7 +38,6 @@ import { linesAfterCalls } from "./ended-calls.js";
 import { ModuleEdits } from "./module-edits.js";
 import { NamedFiles } from "./named-files.js";
 import { listNearby, nearbyRoots } from "./nearby-files.js";
-import { programState } from "./program-state.js";
 import { runsStoredModules } from "./python-files.js";
 import { type MapSettings, mapSettings } from "./settings.js";
 import { isProgramAsPlanned, lookAtToday } from "./today.js";

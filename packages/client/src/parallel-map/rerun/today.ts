@@ -12,7 +12,7 @@ import {
 } from "@acme/runs";
 import { tryLstat } from "@acme/runtime/files";
 import { getOrInsert } from "@acme/runtime/values";
-import { contextStates, type ProgramState } from "./program-state.js";
+import { contextStates, type ProgramState } from "../options/program-state.js";
 import type { MapSettings } from "./settings.js";
 
 interface TodaySources {

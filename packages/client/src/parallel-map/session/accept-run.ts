@@ -18,7 +18,7 @@ import {
   taskIdAt,
 } from "@acme/runs";
 import { makeSubfolder } from "@acme/runtime/files";
-import { storeProgram } from "../rerun/program-state.js";
+import { storeProgram } from "../options/program-state.js";
 import { storeRequests } from "../rerun/stored-requests.js";
 import { indexRun } from "../status/run-index.js";
 import type { OwnedRun } from "./open-run.js";

@@ -36,12 +36,12 @@ import {
 } from "@acme/runs";
 import type { Client } from "../../client.js";
 import { commandSpec } from "../../command/command.js";
+import { contextStates, type ProgramState, programState } from "../options/program-state.js";
 import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { displayPath } from "../rerun/call-files.js";
 import { commandCodeFiles } from "../rerun/code-files.js";
 import { listNearby, nearbyRoots } from "../rerun/nearby-files.js";
 import { entriesPerCall, expectedGap, isObservationOn, runsOnDask } from "../rerun/observation.js";
-import { contextStates, type ProgramState, programState } from "../rerun/program-state.js";
 import { runsStoredModules } from "../rerun/python-files.js";
 import { spellChoices } from "../rerun/refusal.js";
 import { ignoreMatcher, inspectFiles, type RunFiles } from "../rerun/run-files.js";

@@ -1,7 +1,7 @@
 // The command line, time zone and variables that a map's calls get from the program, and what a run stores of
 // them for `acme resume`.
 import { hash, randomUUID } from "node:crypto";
-import { readFileSync, renameSync, writeFileSync } from "node:fs";
+import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isProgramsVariable, type SentProgram } from "@acme/calls";
 import { contextNames, type Ownership, type StoredRun } from "@acme/runs";
@@ -11,7 +11,7 @@ import {
   systemTimeZone,
   timeZoneName,
 } from "@acme/runtime";
-import { removeFileSync, systemErrorCode } from "@acme/runtime/files";
+import { readTextNow, removeFileSync } from "@acme/runtime/files";
 
 export interface ProgramState
   extends ProgramArguments,
@@ -73,25 +73,22 @@ export function storeProgram(owner: Ownership, storedRun: StoredRun, program: Pr
     (name) => name !== "TZ" && isProgramsVariable(name),
   );
   const stored: StoredProgram = { args, script, timeZone, names };
-  const temporary = join(storedRun.paths.records, `.program.json.${randomUUID()}.tmp`);
+  const temporary = join(storedRun.paths.records, ".program.json.tmp");
   owner.refuseUnlessHeld();
-  try {
-    writeFileSync(temporary, JSON.stringify(stored), { mode: 0o600, flush: storedRun.run.fsync });
-    renameSync(temporary, storedPath(storedRun));
-  } finally {
-    removeFileSync(temporary);
-  }
+  // The mode applies only to a new file.
+  removeFileSync(temporary);
+  writeFileSync(temporary, JSON.stringify(stored), { mode: 0o600, flush: storedRun.run.fsync });
+  renameSync(temporary, storedPath(storedRun));
 }
 
 /** Returns undefined for a run of an earlier release. If the record cannot be read, the command line is lost. */
 export function storedProgram(storedRun: StoredRun): StoredProgram | undefined {
   try {
-    const { args, script, timeZone, names } = JSON.parse(
-      readFileSync(storedPath(storedRun), "utf8"),
-    );
+    const text = readTextNow(storedPath(storedRun));
+    if (text === undefined) return undefined;
+    const { args, script, timeZone, names } = JSON.parse(text);
     return { args: [...args], script, timeZone, names: [...names] };
-  } catch (error) {
-    if (systemErrorCode(error) === "ENOENT") return undefined;
+  } catch {
     return { args: [], names: [contextNames.commandLine] };
   }
 }
