@@ -25,6 +25,7 @@ import { type MapClusterOptions, rejectConflicts, taskResources } from "./cluste
 import type { Coordinator } from "./coordinator-info.js";
 import { optionLimits } from "./limits.js";
 import { getOptionCheck } from "./option-checks.js";
+import type { ProgramState } from "./program-state.js";
 
 /** Progress of a map, as passed to `onProgress`. */
 export interface MapProgress {
@@ -199,6 +200,8 @@ export interface MapDefinition {
   readonly options: ComputeMapOptions;
   /** The folder against which calls resolve relative paths; default: the working directory of this process. */
   readonly cwd?: string | undefined;
+  /** The command line, variables and time zone of the calls; default: those of this process. */
+  readonly program?: ProgramState | undefined;
   /** A message to print when the calls start. */
   readonly note?: string | undefined;
   /** Whether to call the function directly in this process, and rethrow its errors unchanged. */

@@ -1,5 +1,6 @@
 // Gathers the evidence for a plan: what a run has recorded of its dependencies, and their state today. This is
 // done both before and after the calls run.
+
 import { isAbsolute } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
@@ -29,6 +30,7 @@ import {
 import picomatch from "picomatch";
 import { commandSpec } from "../../command/command.js";
 import type { MapInFolder } from "../options/compute-options.js";
+import { programState } from "../options/program-state.js";
 import { arrayFacts } from "./array-facts.js";
 import { displayPath, type NeededFiles } from "./call-files.js";
 import { type CodeFiles, hashedFiles } from "./code-files.js";
@@ -139,7 +141,8 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
   const isIgnored = ignoreMatcher(map.options.ignore ?? run.ignore, cwd);
   const storedModules = runsStoredModules(map) ? new Map(record.watched?.sources) : undefined;
   const observedSinceMs = record.watched?.observedSinceMs ?? Infinity;
-  const today = lookAtToday({ survey, record, settings, storedModules, runParts });
+  const { program = programState() } = map;
+  const today = lookAtToday({ survey, record, settings, program, storedModules, runParts });
   let nearby: { readonly listing: Listing | undefined } | undefined;
   let namedPaths: ReadonlySet<string> | undefined;
   return {
