@@ -27,7 +27,7 @@ const acmeRoot = ownFile.replace(/[^/]+\/(?:dist\/(?:bundle|observe)|src\/observ
 const installedPattern = /^.*\/node_modules\/((?:@[^/]+\/)?[^/]+)(?=\/)/;
 
 /** Returns the folder of the acme package that a file belongs to. */
-function acmePackageOf(file: string): string | undefined {
+export function acmePackageOf(file: string): string | undefined {
   const [folder, name] = installedPattern.exec(file) ?? [];
   if (name !== undefined) return name.startsWith("@acme/") ? folder : undefined;
   const sibling = file.startsWith(acmeRoot) && /^[^/]+(?=\/)/.exec(file.slice(acmeRoot.length));
