@@ -156,7 +156,8 @@ describe("the wheel", { timeout: installingMs }, () => {
       const { installation, cwd, run, ...acme } = await project(context);
       writeFileSync(join(cwd, "broken"), "");
       const map = ["map", ...doubler, "-i", "1:4", "-o", "out", "--local", "-w", "1"];
-      expect((await acme[first](map)).exitCode).toBe(1);
+      // What a call has tested also counts for the later calls of its process.
+      expect((await acme[first]([...map, "--ignore", "broken"])).exitCode).toBe(1);
       rmSync(join(cwd, "broken"));
 
       // The run must not depend on the installation that has started it.
