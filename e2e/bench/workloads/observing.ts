@@ -1,6 +1,7 @@
 // What it costs to observe the files of Python calls; run it with --before and a checkout that does not.
 // Each figure is of a whole command, from the shell to its end.
 import { mkdirSync, writeFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { interpreterOfRelease, newestMinorVersion } from "#e2e/harness/python-environments.js";
 import type { Repetition } from "../repetition.js";
@@ -62,11 +63,12 @@ const fileWork = {
 
 const smallFunctions = "def add(a, b): return a + b\ndef step(x): return add(x, 1) % 7";
 
-/** Compares calls, each in a new process, with the same function in a plain interpreter. */
+/** Compares calls with the same function in a plain interpreter. */
 async function timeInside(
   repetition: Repetition,
   python: string,
   [name, work]: readonly [name: string, statement: string],
+  flags: readonly string[],
 ): Promise<Sample> {
   const { folder, checkout } = repetition;
   const calls = repetition.quick ? 3 : 15;
@@ -80,7 +82,7 @@ async function timeInside(
   const plain: number[] = [];
   for (let i = 0; i < calls; i++)
     plain.push(Number(await output(python, "-B", "-c", "import work; print(work.f(0))")));
-  const options = ["--python", python, "--local", "-w", "1", "--calls-per-process", "1"];
+  const options = ["--python", python, "--local", "-w", "1", ...flags];
   await acme("map", "work.py#f", "-i", `0:${calls}`, ...options, "-o", name);
   const rows = (await acme("results", name, "--table", "jsonl")).trim().split("\n");
   const observed = rows.map((row): number => JSON.parse(row).result_0);
@@ -98,7 +100,7 @@ async function runInside(repetition: Repetition): Promise<Sample> {
   }
   const sample = {};
   for (const work of Object.entries(fileWork))
-    Object.assign(sample, await timeInside(repetition, python, work));
+    Object.assign(sample, await timeInside(repetition, python, work, ["--calls-per-process", "1"]));
   return sample;
 }
 
@@ -107,7 +109,9 @@ async function runTightLoop(repetition: Repetition): Promise<Sample> {
   const sample = {};
   for (const release of ["3.10", `3.${newestMinorVersion()}`]) {
     const work = [`Python ${release}`, "for x in range(3_000_000): step(x)"] as const;
-    Object.assign(sample, await timeInside(repetition, interpreterOfRelease(release), work));
+    // One call at a time, as in the plain interpreter.
+    const alone = ["--cpus-per-call", `${availableParallelism()}`];
+    Object.assign(sample, await timeInside(repetition, interpreterOfRelease(release), work, alone));
   }
   return sample;
 }

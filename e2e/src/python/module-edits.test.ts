@@ -287,7 +287,7 @@ const cases: CodeCase[] = [
   },
 ];
 
-test.each(firstInCi(6, cases))("$name", (code) =>
+test.each(firstInCi(2, cases))("$name", (code) =>
   followEdits(code, {
     words: ["study.py#fit", "--python", python],
     loop: [python, "-c", "import study; print(study.fit('a'))"],

@@ -17,7 +17,7 @@ const picks = [
   "S=$(python3 -c \"print(open('li' + 'st').read().split()[$ID - 1])\")",
 ];
 
-it.for(firstInCi(2, picks))(
+it.for(firstInCi(1, picks))(
   "asks before it computes more than a new last sample: %s",
   async (pick) => {
     const project = new Project();

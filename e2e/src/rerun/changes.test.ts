@@ -292,7 +292,7 @@ itInSoak("the warning about a killed call gives its position after an update", a
   );
 });
 
-test("another PYTHONPATH is a doubt only if it leads to other code", async () => {
+itInSoak("another PYTHONPATH is a doubt only if it leads to other code", async () => {
   const modules = { "../one/lab.py": "K = 1", "../two/lab.py": "K = 2", "../tools/other.py": "" };
   const project = new Project({ ...modules, "f.py": "import lab\ndef f(x): return lab.K" });
   const map = ["map", "f.py#f", "-i", "0,1", "-o", "out", "--update"];

@@ -92,7 +92,7 @@ itInSoak("a version that is damaged, or older than a redo, does not return", asy
   expect(await study.updateTo("3")).toEqual(["a", [{ x: 3 }, { x: 2 }]]);
 });
 
-test("a version returns only if its output files are as it left them", async () => {
+itInSoak("a version returns only if its output files are as it left them", async () => {
   const study = new Study('(fs.writeFileSync(s + "-" + (x % 2) + ".fit", String(x)), x)');
   await study.map();
   await study.updateTo("4");

@@ -83,7 +83,7 @@ test.each(firstInCi(1, layouts))(
     const history = new History(options);
     history.inputs = names.slice(0, 2);
     await history.update();
-    for (let killAt = isSoak ? 1 : 10, isOver = false; !isOver; killAt += isSoak ? 1 : 9) {
+    for (let killAt = isSoak ? 1 : 16, isOver = false; !isOver; killAt += isSoak ? 1 : 99) {
       history.edit(codeFile);
       isOver = await history.update({ killAt });
       await history.expectNothingStale();

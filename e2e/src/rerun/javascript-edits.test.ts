@@ -211,7 +211,7 @@ const cases: CodeCase[] = [
 
 const tsx = pathToFileURL(createRequire(import.meta.url).resolve("tsx")).href;
 
-test.each(firstInCi(4, cases))("$name", (code) => {
+test.each(firstInCi(2, cases))("$name", (code) => {
   const file = "study.mts" in code.files ? "./study.mts" : "./study.mjs";
   const loop = `import { fit } from "${file}"; console.log(await fit("a"));`;
   const loader = file.endsWith("ts") ? ["--import", tsx] : [];

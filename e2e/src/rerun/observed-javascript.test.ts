@@ -7,6 +7,7 @@ import { execa } from "execa";
 import { afterAll, describe, expect, it, type TestContext } from "vitest";
 import { TestFolder } from "../cluster-processes/processes.js";
 import { needNode } from "../functions/other-node.js";
+import { firstInCi } from "../soak-mode.js";
 
 const require = createRequire(import.meta.url);
 const root = new TestFolder();
@@ -104,11 +105,14 @@ const nodes = {
 };
 
 describe.for(Object.entries(nodes))("on %s", { timeout: 240_000 }, ([, getNode]) => {
-  it.for(["thread", "process"])("records files, variables and gaps in a %s", async (kind, test) => {
-    const main = `const { check, uses } = await import("./uses.mjs");
+  it.for(firstInCi(1, ["thread", "process"]))(
+    "records files, variables and gaps in a %s",
+    async (kind, test) => {
+      const main = `const { check, uses } = await import("./uses.mjs");
       print((await map(check, Object.keys(uses), { executor: "${kind}" })).filter(Boolean));`;
-    expect(await run(await getNode(test), main)).toEqual([]);
-  });
+      expect(await run(await getNode(test), main)).toEqual([]);
+    },
+  );
 
   it.for([
     ["fit.mjs", "thread"],
