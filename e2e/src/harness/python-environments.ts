@@ -111,6 +111,11 @@ const shared = {
   ],
   // On older Pythons it would hold back the pandas of all other cases.
   "loop-anndata": ["anndata", "cloudpickle", "ipykernel"],
+  "loop-scripts": [
+    ...["astropy", "cloudpickle", "control", "dask", "deap", "duckdb", "gin-config", "hydra-core"],
+    ...["mne", "networkx", "optuna", "pint", "polars", "scikit-learn", "seaborn", "statsmodels"],
+    ...["sympy", "torch", "xarray"],
+  ],
   containers: ["cloudpickle", "h5py", "numpy"],
   spark: ["pyspark"],
   dask: ["dask", "distributed", "cryptography"],

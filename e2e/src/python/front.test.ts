@@ -23,6 +23,13 @@ it("gives each call a copy of the notebook's state", { timeout: 300_000 }, (cont
   ),
 );
 
+it("repeats the set-up of libraries", { timeout: 300_000 }, (context) =>
+  expectFrontTests(
+    pythonFor(context),
+    ...(isSoak ? ["test_set_up"] : ["test_set_up.Search", "test_set_up.Quick"]),
+  ),
+);
+
 it("counts the values of read results and of configs", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_stages.ReadResults", "test_configs.Values"),
 );

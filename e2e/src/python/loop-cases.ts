@@ -25,6 +25,12 @@ export const expectLoopCase = (python: string, name: string): Promise<void> =>
 export const expectStateCase = (python: string, name: string): Promise<void> =>
   expectTest(python, `test_state.State.test_${name}`);
 
+/** The scripts that set up a library before their loop. */
+export const scriptCases = (): string[] => namesIn("scripts");
+
+export const expectScriptCase = (python: string, name: string): Promise<void> =>
+  expectTest(python, `test_scripts.Scripts.test_${name}`);
+
 async function expectTest(python: string, test: string): Promise<void> {
   const words = ["-m", "unittest", test];
   const { exitCode, stderr } = await execa(python, words, { cwd, reject: false });

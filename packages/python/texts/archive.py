@@ -2,7 +2,7 @@
 
 The archive is one graph of objects in three layers, each of which may refer to those above it:
 
-    process   the initializer and what it uses              read once in each process
+    process   the set-up and the initializer                read once in each process
     shared    the function, and the arguments of all calls  read anew for each call
     values    the arguments of one call                     read anew for each call
 
@@ -27,7 +27,7 @@ import weakref
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from . import context_reads, generators
+from . import context_reads, generators, set_up
 
 
 class Entries:
@@ -126,7 +126,9 @@ class Archive:
         self._main.__spec__ = importlib.machinery.ModuleSpec("__main__", None)
         self._process = _Layer(self.entries, "process")
         self.entries.maps.clear()
-        initializer, args = self._process.value
+        initializer, args, *steps = self._process.value
+        for step in steps:
+            set_up.repeat(*step)
         if initializer is not None:
             initializer(*args)
         self.variables = dict(vars(self._main))

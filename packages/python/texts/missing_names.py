@@ -16,6 +16,7 @@ import contextlib
 import dis
 import inspect
 import re
+import sys
 import traceback
 import types
 from collections.abc import Iterable, Iterator
@@ -71,6 +72,17 @@ def names_involved(error: BaseException, missing: Iterable[str]) -> list[str]:
         if found := [name for name in names if name in lacking]:
             return list(dict.fromkeys(found))
     return []
+
+
+def library_that_lacks_something(error: BaseException) -> str | None:
+    """The library whose own kind of error says that it does not know a name, such as a table's."""
+    module = sys.modules.get(type(error).__module__)
+    is_of_library = "-packages/" in str(getattr(module, "__file__", ""))
+    line = _headline(error)
+    is_lacking = _NOT_FOUND.search(line) and not _OTHER_THINGS.search(line)
+    if is_of_library and is_lacking and not isinstance(error, _UNRELATED):
+        return type(error).__module__.partition(".")[0].lstrip("_")
+    return None
 
 
 def _chain(error: BaseException) -> list[BaseException]:

@@ -27,6 +27,8 @@ class Function:
         self.cells: dict[str, str] = {}
         #: The names that the kernel's ``__main__`` has.
         self._kernel_names: list[str] = []
+        #: The variables and arguments that hold a memmap which is open for writing.
+        self._memmaps: list[str] = []
 
     def find(self) -> None:
         """Loads the function's imports now, so that they are not attributed to the first call."""
@@ -40,6 +42,7 @@ class Function:
         entries = self._archive.entries
         kernel = json.loads(entries.read("kernel")) if "kernel" in entries.names else {}
         self.cells, self._kernel_names = kernel.get("cells", {}), kernel.get("names", [])
+        self._memmaps = kernel.get("memmaps", [])
         for name in kernel.get("settings", ()):
             after_import(name, self._apply_settings)
         for name in {one.rpartition(".")[0] for one in self._spec.get("modules", ())} - {""}:
@@ -67,6 +70,12 @@ class Function:
 
     def advice(self, error: BaseException) -> list[str]:
         """Explains an error that the same call would probably not raise in the kernel."""
+        if self._memmaps and isinstance(error, ValueError) and "read-only" in str(error):
+            return [
+                f"The memmap in {' and '.join(self._memmaps)} is read-only in a call, whose writes "
+                f"would not reach its file. Return the values, or open it in {self._name}. With "
+                "mode='c', each call gets a copy that it may change."
+            ]
         missing = set(self._kernel_names) - vars(sys.modules["__main__"]).keys()
         # Examining the user's objects may raise, which must not hide the call's own error.
         with contextlib.suppress(Exception):
@@ -83,6 +92,11 @@ class Function:
                     f"If the notebook registers or assigns {name}, workers do not have it: do that "
                     "in a function, and pass the function as initializer=."
                 ]
+        if library := missing_names.library_that_lacks_something(error):
+            return [
+                f"If the program has made or registered that in {library}, workers do not have it: "
+                "do that in a function, and pass the function as initializer=."
+            ]
         return []
 
     def _apply_settings(self, module: Any) -> None:

@@ -22,7 +22,7 @@ import types
 from collections.abc import Iterator
 from typing import Any
 
-from . import modules, pools, versions
+from . import modules, pools, set_up, versions
 from .spare import stamp
 from .user_changes import SettingsWatch, UserChanges, is_called_by_package, is_in_package
 
@@ -52,6 +52,7 @@ class Reuse:
         self._held: str | None = None
         #: The files of the user's modules that earlier maps have imported.
         self._imported_before: set[str] = set()
+        self._has_served = False
         #: How many installed modules there were when their objects were frozen.
         self._frozen_count = 0
         # Modules that were loaded without the import hooks, such as `sitecustomize`, stay too.
@@ -76,7 +77,8 @@ class Reuse:
             if code.co_name == "<module>" and code.co_filename in self._imported_before:
                 return True
             entry = entry.tb_next
-        return False
+        # A library may refuse to register a name twice.
+        return self._has_served and isinstance(error, set_up.SetUpError)
 
     def reset(self, spec: dict[str, Any], imported: dict[str, str | None]) -> str | None:
         """Unloads the last map. Returns why the process cannot serve the next, if it cannot.
@@ -95,6 +97,7 @@ class Reuse:
         if reason is not None:
             return reason
         self._imported_before.update(imported)
+        self._has_served = True
         with self._collecting_garbage():
             self._unload()
         if self._has_outdated_pool(spec, imported):

@@ -30,12 +30,22 @@ def _changed(values: Values, defaults: Values) -> Values:
     return {name: one for name, one in values.items() if one != defaults.get(name, one)}
 
 
+_NUMPY_PRINTING = {
+    **{"precision": 8, "threshold": 1000, "edgeitems": 3, "linewidth": 75, "suppress": False},
+    **{"nanstr": "nan", "infstr": "inf", "sign": "-", "floatmode": "maxprec", "legacy": False},
+    "formatter": None,
+}
+
+
 def _read_numpy(numpy: Any) -> Values:
     defaults = {"divide": "warn", "over": "warn", "under": "ignore", "invalid": "warn"}
-    return _changed({**numpy.geterr(), "call": numpy.geterrcall()}, {**defaults, "call": None})
+    values = {**numpy.geterr(), "call": numpy.geterrcall()}
+    printing = _changed(numpy.get_printoptions(), _NUMPY_PRINTING)
+    return _changed({**values, "print": printing}, {**defaults, "call": None, "print": {}})
 
 
 def _apply_numpy(numpy: Any, values: Values) -> None:
+    numpy.set_printoptions(**values.pop("print", {}))
     numpy.seterrcall(values.pop("call", None))
     numpy.seterr(**values)
 
@@ -205,24 +215,80 @@ def _apply_cvxpy(_: Any, values: Values) -> None:
     counter.count = max(counter.count, values["next id"])
 
 
+def _read_torch(torch: Any) -> Values:
+    is_deterministic = torch.are_deterministic_algorithms_enabled()
+    only_warns = torch.is_deterministic_algorithms_warn_only_enabled()
+    values = {"dtype": torch.get_default_dtype(), "grad": torch.is_grad_enabled()}
+    values["deterministic"] = is_deterministic and {"mode": True, "warn_only": only_warns}
+    # This raises once the precision has been set for a single backend.
+    with contextlib.suppress(RuntimeError):
+        values["matmul"] = torch.get_float32_matmul_precision()
+    defaults = {"dtype": torch.float32, "grad": True, "deterministic": False, "matmul": "highest"}
+    return _changed(values, defaults)
+
+
+def _apply_torch(torch: Any, values: Values) -> None:
+    setters = {
+        "dtype": torch.set_default_dtype,
+        "grad": torch.set_grad_enabled,
+        "deterministic": lambda options: torch.use_deterministic_algorithms(**options),
+        "matmul": torch.set_float32_matmul_precision,
+    }
+    for name, value in values.items():
+        setters[name](value)
+
+
+def _read_hydra(_: Any) -> Values:
+    """What Hydra's resolvers read. Their values count as part of the config that uses them."""
+    module = sys.modules.get("hydra.core.hydra_config")
+    has_run = module is not None and module.HydraConfig.initialized()
+    return {"run": module.HydraConfig.instance().cfg} if module and has_run else {}
+
+
+def _apply_hydra(_: Any, values: Values) -> None:
+    sys.modules["hydra.core.utils"].setup_globals()
+    sys.modules["hydra.core.hydra_config"].HydraConfig.instance().cfg = values["run"]
+
+
+def _read_locale(locale: Any) -> Values:
+    """Python itself sets only ``LC_CTYPE``."""
+    names = ("LC_COLLATE", "LC_MONETARY", "LC_NUMERIC", "LC_TIME")
+    values = {name: locale.setlocale(getattr(locale, name)) for name in names}
+    return {name: one for name, one in values.items() if one.partition(".")[0] != "C"}
+
+
+def _apply_locale(locale: Any, values: Values) -> None:
+    for name, value in values.items():
+        locale.setlocale(getattr(locale, name), value)
+
+
+def _read_limits(_: Any) -> Values:
+    digits = getattr(sys, "get_int_max_str_digits", lambda: 4300)()
+    values = {"setrecursionlimit": max(sys.getrecursionlimit(), 1000)}
+    values["set_int_max_str_digits"] = digits
+    return _changed(values, {"setrecursionlimit": 1000, "set_int_max_str_digits": 4300})
+
+
+def _apply_limits(_: Any, values: Values) -> None:
+    for setter, value in values.items():
+        getattr(sys, setter)(value)
+
+
+_TORCH_CHECKS = ("grad", "deterministic")
 _XARRAY_STYLE = ("display_", "cmap_", "facetgrid_", "warn_", "file_cache_")
 _PANDAS_STYLE = ("display.", "styler.", "plotting.")
 _SKLEARN_STYLE = ("display", "print_changed_only")
 
 #: The supported libraries, by module name.
 LIBRARIES = {
-    "numpy": Library(_read_numpy, _apply_numpy, lambda _: True),
+    "numpy": Library(_read_numpy, _apply_numpy, lambda name: name != "print"),
     "sklearn": Library(
         _read_sklearn,
         lambda sklearn, values: sklearn.set_config(**values),
         lambda name: name not in _SKLEARN_STYLE,
     ),
     "pandas": Library(_read_pandas, _apply_pandas, lambda name: not name.startswith(_PANDAS_STYLE)),
-    "torch": Library(
-        lambda torch: _changed({"dtype": torch.get_default_dtype()}, {"dtype": torch.float32}),
-        lambda torch, values: torch.set_default_dtype(values["dtype"]),
-        lambda _: True,
-    ),
+    "torch": Library(_read_torch, _apply_torch, lambda name: name not in _TORCH_CHECKS),
     "jax": Library(_read_jax, _apply_jax, lambda _: True, since=3),
     "mpmath": Library(_read_mpmath, _apply_mpmath, lambda name: name not in _MPMATH_STYLE, since=3),
     "xarray": Library(
@@ -235,5 +301,8 @@ LIBRARIES = {
         lambda matplotlib, values: matplotlib.rcParams.update(values),
         lambda _: False,
     ),
+    "hydra": Library(_read_hydra, _apply_hydra, lambda _: False),
+    "locale": Library(_read_locale, _apply_locale, lambda _: True, since=3),
+    "sys": Library(_read_limits, _apply_limits, lambda _: False),
     "logging": Library(_read_logging, _apply_logging, lambda _: False),
 }

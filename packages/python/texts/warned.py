@@ -34,11 +34,18 @@ def filters() -> list[Filter]:
     ]
 
 
+def deciding_errors(entries: Sequence[Filter]) -> list[Filter]:
+    """The filters up to the last one that turns warnings into errors, which can change a result."""
+    last = max((at for at, one in enumerate(entries) if one[0] == "error"), default=-1)
+    return list(entries[: last + 1])
+
+
 class Warned:
     """Intercepts the warnings that pass the filters of this process."""
 
     def __init__(self, kernel_filters: Sequence[Filter]) -> None:
         self._kernel_filters = kernel_filters
+        self._errors = deciding_errors(kernel_filters)
         self._categories: dict[str, None] = {}
         self._is_watching = False
         # Importing a spare process's packages may have shown warnings already.
@@ -54,6 +61,9 @@ class Warned:
     @contextlib.contextmanager
     def watching(self) -> Iterator[None]:
         """Surrounds a call."""
+        # Not earlier, since the kernel's imports came before its filters too.
+        while self._errors:
+            _add_filter(*self._errors.pop())
         if self._has_shown:
             self._has_shown = False
             _forget_shown()
@@ -86,8 +96,8 @@ class Warned:
     def _is_ignored_by_kernel(self, message: warnings.WarningMessage) -> bool:
         """Whether a loop in the notebook would hide the warning.
 
-        The kernel's filters are not installed, because they would override those with which
-        libraries raise or record warnings, and could thus change results.
+        Only the kernel's filters of ``deciding_errors`` are installed. The others would override
+        those with which libraries raise or record warnings, and could thus change results.
         """
         if not self._kernel_filters:
             return False
@@ -104,6 +114,13 @@ class Warned:
             ):
                 return bool(action == "ignore")
         return False
+
+
+def _add_filter(action: Any, message: str, category: str, module: str, line: int) -> None:
+    """Skips a category whose module is not loaded, since no code could have raised it so far."""
+    home, _, name = category.rpartition(".")
+    if kind := getattr(sys.modules.get(home), name, None):
+        warnings.filterwarnings(action, message, kind, module, line)
 
 
 def _forget_shown() -> None:

@@ -26,6 +26,7 @@ from acme_js import _arrays, _reducers
 from acme_js._arguments import Calls
 from acme_js._fingerprint import Fingerprints, has_identity
 from acme_js._programs import pickler, program
+from acme_js._surroundings import Surroundings
 
 #: Buffers of at least this size get their own file, which workers memory-map.
 MAPPED_BYTES = 2**20
@@ -49,6 +50,8 @@ class Archive:
         #: The ids of the fingerprinted definitions, which belong in a call's ``__main__``.
         self.fingerprinted = set(found.definitions)
         self.stand_ins: dict[int, Any] = {}
+        #: The ids of the objects that every call has: variables and shared arguments.
+        self.shared_ids = set(found.code.marks)
         self._folder = folder
         self._syncs = syncs
         self._files = {f"{uuid.uuid4().hex}.zip": None}
@@ -60,13 +63,15 @@ class Archive:
         code: tuple[Callable[..., Any], tuple[Any, Any]],
         calls: Calls,
         references: dict[str, list[str]],
-        settings: dict[str, dict[str, Any]],
+        surroundings: Surroundings,
     ) -> list[str]:
         """Returns the files written. ``code`` is ``(function, (initializer, initargs))``."""
         function, initializer = code
+        settings = surroundings.settings
         columns = {k: one for k, one in calls.columns.items() if k in references}
         own = {k: one.values for k, one in columns.items() if not one.is_shared}
         arguments = {k: one.values[0] for k, one in columns.items() if one.is_shared}
+        self.shared_ids.update(map(id, arguments.values()))
         # A class that every call needs is stored once, and not with each of its instances.
         kinds = [set(map(type, values)) for values in own.values()]
         classes = [kind for one in kinds if len(one) == 1 for kind in one]
@@ -76,8 +81,10 @@ class Archive:
             zipfile.ZipFile(file, "w") as zipped,
         ):
             self._zipped = zipped
-            process = _Layer(self, initializer)
-            whole = {"function": function, "arguments": arguments, "classes": classes}
+            process = _Layer(self, (*initializer, *surroundings.set_up.steps))
+            # Subclasses come first, so that they are made in the order of their definitions.
+            whole = {"subclasses": surroundings.subclasses, "function": function}
+            whole.update(arguments=arguments, classes=classes, in_texts=surroundings.functions)
             # Listed here, a generator is found by workers however deep it is in an argument.
             lists = {"generators": self._generators, "order": list(columns)}
             shared = _Layer(self, {**whole, **lists}, [process])
@@ -90,6 +97,7 @@ class Archive:
             zipped.writestr("sources", json.dumps(sources))
             names = [name for name in vars(sys.modules["__main__"]) if isinstance(name, str)]
             kernel = {"settings": list(settings), "cells": _cells(list(sources)), "names": names}
+            kernel["memmaps"] = sorted(self.found.writable_files)
             zipped.writestr("kernel", json.dumps(kernel))
         return list(self._files)
 
@@ -253,7 +261,7 @@ class _Layer(pickler.Pickler):
         if type(value) is Call:
             return NotImplemented
         if type(value) in (numpy.ndarray, numpy.memmap):
-            return _arrays.reduce(value)
+            return _arrays.reduce(value, is_base_sent=id(value.base) in self._archive.shared_ids)
         if home := self._archive.found.users_modules.home_of(value):
             state = value.__reduce_ex__(5)[2]
             return getattr, home, state, None, None, pickler.helper("set_state")

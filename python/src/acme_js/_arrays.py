@@ -29,9 +29,20 @@ def memory_of(array: Any) -> Any:
     return numpy.ascontiguousarray(ordered).reshape(-1).view("u1")
 
 
-def reduce(array: Any) -> Any:
-    """Keeps the elements out of the pickle, so that workers can map them."""
-    plain = numpy.asarray(array)
+def reduce(array: Any, is_base_sent: bool) -> Any:
+    """Keeps the elements out of the pickle, so that workers can map them.
+
+    A view of an array that the call gets too stays a view of it.
+    """
+    plain, base = numpy.asarray(array), array.base
+    is_view = is_base_sent and type(base) is numpy.ndarray and base.flags.forc and array.size > 0
+    if is_view and array.flags.writeable == base.flags.writeable and not base.dtype.hasobject:
+        start = plain.__array_interface__["data"][0] - base.__array_interface__["data"][0]
+        return numpy.ndarray, (plain.shape, plain.dtype, base, start, plain.strides)
+    if writes_to_file(array):
+        # A write to the copy would not reach the file, so it must fail.
+        plain = (plain if plain.flags.forc else numpy.ascontiguousarray(plain)).view()
+        plain.flags.writeable = False
     if _overlaps(plain):
         start = sum((1 - n) * step for n, step in _axes(plain) if step < 0)
         return numpy.ndarray, (plain.shape, plain.dtype, _span(plain), start, plain.strides)

@@ -281,7 +281,6 @@ class ParallelMap:
     ) -> PickledMap:
         from acme_js._generators import earlier_children, rewound
         from acme_js._objects import PickledMap
-        from acme_js._programs import program
 
         place = self._place(given)
         folder = place.get("outputDir")
@@ -292,7 +291,6 @@ class ParallelMap:
                 pickled = PickledMap(self.func, self._name, calls, _initializer(given))
             if self._splits_generators:
                 pickled.split_generators(earlier)
-            pickled.request["pickled"]["warningFilters"] = program("warned").filters()
             # A folder that does not exist yet holds no run of an earlier release.
             if folder and os.path.exists(os.path.abspath(os.path.expanduser(folder))):
                 pickled.continue_from(connection.ask({"op": "stored", **place}, Display()))
@@ -321,6 +319,8 @@ class ParallelMap:
             connection = ending.enter_context(_connected(op, options))
             display = ending.enter_context(self._new_display(shows_progress))
             pickled = self._pickled(calls, given, connection)
+            if refusals := pickled.surroundings.refusals:
+                raise TypeError("; ".join(refusals))
             for text in pickled.warnings:
                 warn(text)
             if op == "plan":

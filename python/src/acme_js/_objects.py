@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 import keyword
-import sys
 from collections.abc import Callable
 from typing import Any
 
 from acme_js._archive import Archive
 from acme_js._arguments import Calls
-from acme_js._differences import differences, module_differences
+from acme_js._differences import module_differences
 from acme_js._fingerprint import Fingerprints
 from acme_js._generators import Children, SharedGenerators, key_of_call
 from acme_js._labels import describe_arguments
-from acme_js._map_fingerprints import MapDefinition, MapFingerprints, Settings
+from acme_js._map_fingerprints import MapDefinition, MapFingerprints
 from acme_js._migration import FORMAT, migrate
-from acme_js._programs import generators, program
+from acme_js._programs import generators
+from acme_js._surroundings import Surroundings
 
 #: A captured variable larger than this causes a warning.
 CAPTURED_BYTES = 100_000_000
@@ -33,9 +33,9 @@ class PickledMap:
         self.generators: SharedGenerators | None = None
         #: The warnings to show before the first call.
         self.warnings: list[str] = []
-        self._settings = self._read_settings()
+        self.surroundings = Surroundings(found, initializer[0])
         self.module_warnings = list(module_differences(found, initializer[0]))
-        self.warnings += [*self.module_warnings, *differences(found, initializer[0])]
+        self.warnings += self.module_warnings
         self.warnings += [
             f"{name} uses the variable {variable} ({size / 1e6:.0f} MB), which is stored with the "
             "run and read by every worker; if calls need only a part, pass that"
@@ -49,7 +49,8 @@ class PickledMap:
             "positional": calls.positional,
             "path": found.users_modules.folders,
             "searchPath": found.users_modules.search_path,
-            "versions": program("versions").loaded(),
+            "versions": self.surroundings.versions,
+            "warningFilters": self.surroundings.warning_filters,
             "modules": found.users_modules.files,
             "pinned": list(found.users_modules.pinned),
             "packages": found.packages(initializer[0]),
@@ -69,20 +70,9 @@ class PickledMap:
         if searched := found.users_modules.search_imports(self.request["imports"]):
             self.request["searched"] = searched
 
-    def _read_settings(self) -> Settings:
-        settings = {}
-        for name, library in program("settings").LIBRARIES.items():
-            try:
-                settings[name] = library.read(sys.modules[name]) if name in sys.modules else {}
-            except Exception as error:
-                self.warnings.append(
-                    f"the settings of this version of {name} cannot be read ({error!r}), so calls "
-                    "get its defaults: pass a function that sets them as initializer="
-                )
-        return {name: values for name, values in settings.items() if values}
-
     def _parts(self) -> dict[str, str]:
-        return {**self._map.code_parts, **self._map.setting_parts(self._settings)}
+        settings = self._map.setting_parts(self.surroundings.settings)
+        return {**self._map.code_parts, **self.surroundings.parts, **settings}
 
     def split_generators(self, earlier: Children | None) -> None:
         """Gives each call its own stream of the generators that it shares with others."""
@@ -100,10 +90,10 @@ class PickledMap:
     def continue_from(self, stored: dict[str, Any] | None) -> None:
         """Adds what is needed to resume a run that an earlier release began."""
         states = self.generators.without_maps if self.generators else []
-        migration = migrate(stored, self._map, self._settings, states)
+        migration = migrate(stored, self._map, self.surroundings.settings, states)
         if migration is None:
             return
-        self._settings = migration.settings
+        self.surroundings.settings = migration.settings
         if migration.record is not None:
             self._pickled.update(parts=self._parts(), migration=migration.record)
             self._pickled["extended"] = self.found.extended
@@ -114,7 +104,8 @@ class PickledMap:
         function, _, calls, initializer = self._map.definition
         shared = [*self.generators.split, *self.generators.watched] if self.generators else []
         archive = Archive(self.found, folder, syncs, shared)
-        files = archive.write((function, initializer), calls, self._map.references, self._settings)
+        code = function, initializer
+        files = archive.write(code, calls, self._map.references, self.surroundings)
         self._pickled.update(folder=folder, files=files)
 
 

@@ -6,6 +6,7 @@ import os
 import pathlib
 import sys
 import unittest
+from unittest import mock
 
 from test_maps import setUpModule  # noqa: F401
 from test_surroundings import InNotebook
@@ -103,7 +104,14 @@ class Versions(InNotebook):
             self.results([1, 2, 3, 4], update=True, **options)
         return [one for one in printed.getvalue().splitlines() if "it imported" in one]
 
-    def test_an_upgrade_without_a_restart_is_named_once(self) -> None:
+    def setUp(self) -> None:
+        super().setUp()
+        # Calls on another machine or interpreter may find versions that the kernel does not.
+        unaware = mock.patch("acme_js._surroundings.upgrades", return_value=())
+        unaware.start()
+        self.addCleanup(unaware.stop)
+
+    def test_another_version_is_named_once(self) -> None:
         folder = install("group", early="__version__ = '1.0'", late="", same="__version__ = '3'")
         os.mkdir(f"{folder}/late-0.1.dist-info")
         sys.path.append(folder)

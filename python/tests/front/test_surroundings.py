@@ -14,7 +14,6 @@ import unittest
 import warnings
 
 import cloudpickle
-import dateutil.parser
 import numpy as np
 import pandas as pd
 from test_maps import setUpModule  # noqa: F401
@@ -155,36 +154,14 @@ class Settings(InNotebook):
     def test_what_calls_cannot_have_is_explained(self):
         self.addCleanup(delattr, pd.DataFrame, "trials")
         self.cell(
-            "import pickle, numpy, pandas",
+            "import pickle, pandas",
             "class Saved: pass",
-            "saved, rows = pickle.dumps(Saved()), numpy.memmap('rows', mode='w+', shape=2)",
-            "pandas.DataFrame.trials = lambda frame: 1",
-            "f = lambda x: pickle.loads(saved) if x else pandas.DataFrame(rows).trials()",
+            "saved = pickle.dumps(Saved())",
+            "setattr(pandas.DataFrame, 'trials', 1)",
+            "f = lambda x: pickle.loads(saved) if x else pandas.DataFrame().trials",
         )
-        with self.assertRaises(MapError) as raised, warnings.catch_warnings():
-            warnings.simplefilter("ignore")
+        with self.assertRaisesRegex(MapError, r"(?s)assigns trials.*initializer=.*`_ = Saved`"):
             self.results([0, 1])
-        self.assertRegex(str(raised.exception), r"(?s)assigns trials.*initializer=.*`_ = Saved`")
-        warned = warnings_of(self.map().plan)
-        self.assertRegex(warned, r"^rows is a memmap.*\nDataFrame.trials was set here")
-
-    def test_settings_of_other_libraries_are_named(self):
-        self.addCleanup(setattr, dateutil.parser.DEFAULTPARSER.info, "dayfirst", False)
-        self.cell(
-            "import dateutil.parser, numpy, os",
-            "from dateutil.parser import DEFAULTPARSER",
-            "own = {}; own[1] = 1; own.update(); os.environ.update(); numpy.set_printoptions()",
-            "f = lambda x: dateutil.parser.parse('1/2/2024').day",
-        )
-        self.assertEqual(warnings_of(self.map().plan), "")
-        self.cell("DEFAULTPARSER.info.dayfirst = True", "dateutil.parser.__dict__.update()")
-        self.assertRegex(
-            warnings_of(self.map().plan),
-            r"^calls run without what DEFAULTPARSER.info.dayfirst and dateutil.*update\(…\) ",
-        )
-        self.assertEqual(warnings_of(lambda: self.map().plan(initializer=int)), "")
-        self.cell("f = lambda x: numpy.sqrt(x)")
-        self.assertEqual(warnings_of(self.map().plan), "")
 
 
 class Refusals(InNotebook):

@@ -1,4 +1,4 @@
-"""The map warns that writes to a memory-mapped file do not reach it."""
+"""Calls read a memory-mapped file that the kernel has open for writing."""
 
 import numpy as np
 
@@ -9,13 +9,11 @@ traces = np.memmap("traces.bin", dtype="f8", mode="r+", shape=(2, 3))
 
 
 def work(row, traces):
-    traces[row] = np.abs(traces[row])
-    return float(traces[row].sum())
+    return float(np.abs(traces[row]).sum())
 
 
 inputs = [0, 1]
 arguments = {"traces": traces}
-expected_warning = "traces|memmap"
 # %% use
 print(traces.mean())
 # %% change

@@ -1,14 +1,13 @@
-"""A cell's function has the name of one that formulas have built in, which calls use instead."""
+"""A cell's function has the name of one that formulas have built in."""
 
 import pandas as pd
 import statsmodels.formula.api as smf
 
 data = pd.DataFrame({"x": [0.0, 1.0, 2.0, 4.0], "y": [1.0, 2.0, 2.0, 5.0]})
-expected_warning = "`_ = I`"
 
 
 def I(values):  # noqa: E743
-    return values
+    return 2 * values
 
 
 def work(rows):

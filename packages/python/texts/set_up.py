@@ -1,0 +1,30 @@
+"""Repeats the statements with which the program has set up libraries; see ``_set_up.py``."""
+
+from __future__ import annotations
+
+import importlib
+from collections.abc import Callable, Sequence
+
+#: The file name of the steps' code.
+FILENAME = "<set-up of the program>"
+
+#: What the steps have returned: the context managers of ``with`` blocks, which must stay open.
+_kept: list[object] = []
+
+
+class SetUpError(RuntimeError):
+    """A statement that the program has run fails on a worker."""
+
+
+def repeat(label: str, imports: Sequence[str], step: Callable[[], object], may_fail: bool) -> None:
+    """``imports`` are the modules that the program had imported before the statement."""
+    for name in imports:
+        importlib.import_module(name)
+    try:
+        _kept.append(step())
+    except Exception as error:
+        if not may_fail:
+            raise SetUpError(
+                f"the program's set-up {label} has failed on a worker ({error!r}): make it in a "
+                "function, and pass that function as initializer="
+            ) from error

@@ -1,0 +1,56 @@
+"""Finds the packages that were upgraded after this process had imported them."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import os
+import subprocess
+import sys
+import time
+from collections.abc import Container, Iterator, Mapping
+
+from acme_js._programs import FOLDER, program
+
+#: How long a new interpreter may take to import a package.
+IMPORT_SECONDS_MAX = 120
+
+_PRINT_VERSION = """
+import runpy, sys
+folder, name, sys.path[:] = sys.argv[1], sys.argv[2], sys.argv[3:]
+__import__(name)
+print("\\n", runpy.run_path(folder + "/versions.py")["loaded"]().get(name, ""))
+"""
+
+
+def upgrades(loaded: Mapping[str, str], reach: Container[str]) -> Iterator[str]:
+    """Describes each package that calls would import in another version than ``loaded`` has."""
+    for name, version in loaded.items():
+        path = program("versions").members_of(sys.modules.get(name)).get("__file__", "")
+        # A package that was removed fails in the call, with Python's own message.
+        with contextlib.suppress(OSError, subprocess.SubprocessError):
+            changed = os.stat(path).st_ctime
+            if changed > _start_time() and name in reach:
+                installed = _installed_version(name, changed)
+                if installed not in (version, ""):
+                    yield f"{name} {version} is loaded here, but {installed} is installed now"
+
+
+@functools.cache
+def _installed_version(name: str, _changed: float) -> str:
+    """Imports the package, since its ``__version__`` may differ from that of its metadata."""
+    command = [sys.executable, "-c", _PRINT_VERSION, str(FOLDER), name, *map(str, sys.path)]
+    ended = subprocess.run(
+        command, capture_output=True, text=True, timeout=IMPORT_SECONDS_MAX, check=True
+    )
+    return ended.stdout.splitlines()[-1].strip()
+
+
+@functools.cache
+def _start_time() -> float:
+    """When this process started or, without Linux's ``/proc``, when it made its first map."""
+    with contextlib.suppress(OSError), open("/proc/self/stat") as file:
+        ticks = int(file.read().rpartition(")")[2].split()[19])
+        age = time.clock_gettime(time.CLOCK_BOOTTIME) - ticks / os.sysconf("SC_CLK_TCK")
+        return time.time() - age
+    return time.time()

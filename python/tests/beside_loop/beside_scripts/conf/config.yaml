@@ -1,0 +1,3 @@
+data: ${hydra:runtime.cwd}/data
+depth: 4
+width: ${double:${depth}}
