@@ -120,6 +120,14 @@ def _numpy_fill_value(array: Any, state: Any) -> Any:
     return (*state[:6], array.view().fill_value) if is_numpys else state
 
 
+def _pint_registry(_: Any, state: State) -> State:
+    """Also drops the units with a prefix, which are added when they are first used."""
+    defined = set().union(*state["_units_casei"].values())
+    units = {name: state["_units"][name] for name in sorted(defined)}
+    caches = ("_cache", "_caches", "_base_units_cache", "_context_units", "_units_casei")
+    return {**_without(state, *caches), "_units": units}
+
+
 def _astropy_derived(value: Any, state: State) -> State:
     """Drops the cached properties of units and cosmologies, which are immutable."""
     members: State = {name: getattr(type(value), name, None) for name in state}
@@ -272,6 +280,9 @@ _EMPTIED: dict[str, Callable[[Any, Reduced], Reduced]] = {
     # Each simulation sets these anew from `params`.
     "control.NonlinearIOSystem": _dropping("_current_params"),
     "networkx.Graph": _dropping("in_degree", "out_degree"),
+    "pint.GenericPlainRegistry": _in_state(_pint_registry),
+    "pint.Group": _dropping("_computed_members"),
+    "pint.System": _dropping("_computed_members"),
     "mpmath.StandardBaseContext": _mpmath_global,
     "mpmath._constant": _mpmath_global,
 }

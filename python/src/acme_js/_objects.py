@@ -97,6 +97,9 @@ class PickledMap:
         if migration.record is not None:
             self._pickled.update(parts=self._parts(), migration=migration.record)
             self._pickled["extended"] = self.found.extended
+        if "parts" in migration.former:
+            # Earlier releases computed without these, so they are a change.
+            migration.former["parts"].update(self.surroundings.parts)
         self.request["former"] = migration.former
         self.warnings += migration.warnings
 
