@@ -24,6 +24,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Any, Final
 
+from acme_js import _script  # noqa: F401  (It reads the script now, before that can be edited.)
 from acme_js._arguments import each, grid, shared
 from acme_js._clusters import (
     Cluster,

@@ -7,7 +7,6 @@ import collections
 import contextlib
 import dataclasses
 import inspect
-import linecache
 import re
 import sys
 import threading
@@ -16,7 +15,14 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from acme_js._programs import definitions, program
-from acme_js._statements import Condition, Statement, evaluated_nodes, statements_of
+from acme_js._script import text_of
+from acme_js._statements import (
+    Condition,
+    Statement,
+    evaluated_nodes,
+    statements_of,
+    without_magic,
+)
 
 #: How deep calls of the user's functions are followed.
 CALL_DEPTH_MAX = 4
@@ -90,12 +96,14 @@ class History:
     def add_program(self) -> None:
         main = vars(sys.modules["__main__"])
         frames = [one for one in _stack() if is_users_scope(one.f_globals)]
-        top = next((x for x in frames if x.f_globals is main and x.f_locals is main), None)
-        cells = main.get("_ih") or [_text_of(main.get("__file__", ""))] * is_users_scope(main)
+        running = [x.f_lineno for x in frames if x.f_globals is main and x.f_locals is main]
+        cells = main.get("_ih") or [text_of(main.get("__file__", ""))] * is_users_scope(main)
         failed = _failed_lines()
-        for self._cell, source in enumerate(cells):
-            is_running = top is not None and self._cell == len(cells) - 1
-            line = top.f_lineno if top and is_running else failed.get(self._cell, 0)
+        for self._cell, cell in enumerate(cells):
+            source = without_magic(cell)
+            is_running = bool(running) and self._cell == len(cells) - 1
+            # The code below a magic has a frame of its own.
+            line = running[-(source != cell)] if is_running else failed.get(self._cell, 0)
             statements = statements_of(source, 0, line)
             if not is_running:
                 # The `with` blocks around a failure have ended.
@@ -106,13 +114,13 @@ class History:
                 self._add_frame(frame)
 
     def add_module(self, module: types.ModuleType) -> None:
-        source = _text_of(vars(module)["__file__"])
+        source = text_of(vars(module)["__file__"])
         self._add(statements_of(source), self._scope_of(vars(module)), [], ())
 
     def _add_frame(self, frame: types.FrameType) -> None:
         code, is_module = frame.f_code, frame.f_locals is frame.f_globals
         first_line = 0 if is_module else code.co_firstlineno
-        statements = statements_of(_text_of(code.co_filename), first_line, frame.f_lineno)
+        statements = statements_of(text_of(code.co_filename), first_line, frame.f_lineno)
         outer = self._scope_of(frame.f_globals)
         scope = outer if is_module else _local_scope(code, dict(frame.f_locals), outer)
         self._add(statements, scope, [], ())
@@ -154,7 +162,7 @@ class History:
         scope = _local_scope(code, _arguments(function, call, event), outer)
         is_whole = getattr(event.node, "value", None) is call
         conditions = [*event.conditions, *([] if is_whole else [(None, scope, 0)])]
-        statements = statements_of(_text_of(code.co_filename), code.co_firstlineno)
+        statements = statements_of(text_of(code.co_filename), code.co_firstlineno)
         for statement in statements:
             # The call has returned, so the values of its variables are gone.
             scope.values = {k: one for k, one in scope.values.items() if k not in statement.binds}
@@ -254,10 +262,6 @@ def _stack() -> Iterator[types.FrameType]:
         yield from stack
 
 
-def _text_of(filename: str) -> str:
-    return "".join(linecache.getlines(filename))
-
-
 def _failed_lines() -> dict[int, int]:
     """The line at which each failed cell has ended. IPython records that from version 9.1 on."""
     ipython = sys.modules.get("IPython")
@@ -265,6 +269,7 @@ def _failed_lines() -> dict[int, int]:
     lines = {}
     for number, failure in getattr(history, "exceptions", {}).items():
         text = re.sub(r"\x1b\[[\d;]*m", "", "\n".join(failure.get("traceback", ())))
-        if found := re.search(rf"In\s?\[{number}\](?:, line |:)(\d+)", text):
+        in_cell = re.search(rf"In\s?\[{number}\](?:, line |:)(\d+)", text)
+        if found := re.search(r"<timed exec>:(\d+)", text) or in_cell:
             lines[number] = int(found[1])
     return lines

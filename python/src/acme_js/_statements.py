@@ -39,6 +39,16 @@ def parsed(source: str) -> list[ast.stmt]:
 
 
 @functools.lru_cache(SOURCES_MAX)
+def without_magic(cell: str) -> str:
+    """The code below ``%%time``, which IPython's history has as a string."""
+    match parsed(cell) if "run_cell_magic" in cell else []:
+        case [ast.Expr(ast.Call(ast.Attribute(attr="run_cell_magic"), arguments))]:
+            name, *_, code = (getattr(one, "value", "") for one in arguments)
+            return str(code) if name in _TRANSPARENT_MAGICS else cell
+    return cell
+
+
+@functools.lru_cache(SOURCES_MAX)
 def statements_of(source: str, first_line: int = 0, line: int = 0) -> list[Statement]:
     """The statements of the module, or of the function that starts at ``first_line``.
 
@@ -65,8 +75,6 @@ def _whole(body: Sequence[ast.stmt], conditions: tuple[Condition, ...]) -> Itera
             yield from _heads(node, conditions)
             for block in blocks:
                 yield from _whole(block, conditions if _runs(node, block) else (*conditions, None))
-        elif cell := _cell_of_magic(node):
-            yield from _whole(parsed(cell), conditions)
         else:
             yield _statement(node, conditions)
         if _blocks(node) and _may_return(node):
@@ -87,8 +95,6 @@ def _before(body: Sequence[ast.stmt], line: int, is_in_loop: bool) -> Iterator[S
 
 
 def _inside(node: ast.stmt, line: int, is_in_loop: bool) -> Iterator[Statement]:
-    if cell := _cell_of_magic(node):
-        yield from _whole(parsed(cell), ())
     for block in _blocks(node):
         if block[0].lineno <= line <= (block[-1].end_lineno or 0):
             yield from _heads(node, ())
@@ -124,14 +130,6 @@ def _heads(node: ast.stmt, conditions: tuple[Condition, ...]) -> Iterator[Statem
 def _may_return(node: ast.stmt) -> bool:
     inner = (one for block in _blocks(node) for one in block)
     return isinstance(node, ast.Return) or any(map(_may_return, inner))
-
-
-def _cell_of_magic(node: ast.stmt) -> str | None:
-    match node:
-        case ast.Expr(ast.Call(ast.Attribute(attr="run_cell_magic"), arguments)):
-            name, *_, cell = (getattr(one, "value", "") for one in arguments)
-            return str(cell) if name in _TRANSPARENT_MAGICS else None
-    return None
 
 
 def _statement(node: ast.AST, conditions: tuple[Condition, ...]) -> Statement:
