@@ -211,7 +211,8 @@ def _setup_of(spec: dict[str, Any]) -> dict[str, Any]:
         for name in entries.names:
             if name.startswith("settings of "):
                 setup[name.replace("settings", "a setting", 1)] = entries.read(name)
-            elif name == "process":
+            # Without an initializer, that entry only fills the user's modules, which are unloaded.
+            elif name == "process" and "the initializer" in spec["pickled"]["parts"]:
                 setup["the initializer"] = _hash(entries.read(name))
     return setup
 

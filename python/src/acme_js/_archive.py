@@ -26,6 +26,7 @@ from acme_js import _arrays, _reducers
 from acme_js._arguments import Calls
 from acme_js._fingerprint import Fingerprints, has_identity
 from acme_js._programs import pickler, program
+from acme_js._stored_state import StoredState
 
 #: Buffers of at least this size get their own file, which workers memory-map.
 MAPPED_BYTES = 2**20
@@ -42,8 +43,14 @@ class Archive:
     """Writes a map's archive. Only large buffers, not pickles, are reused from earlier maps."""
 
     def __init__(
-        self, found: Fingerprints, folder: str, syncs: bool, generators: list[Any]
+        self,
+        found: Fingerprints,
+        folder: str,
+        syncs: bool,
+        generators: list[Any],
+        state: StoredState,
     ) -> None:
+        self._state = state
         self.found = found
         self._generators = generators
         #: The ids of the fingerprinted definitions, which belong in a call's ``__main__``.
@@ -76,11 +83,11 @@ class Archive:
             zipfile.ZipFile(file, "w") as zipped,
         ):
             self._zipped = zipped
-            process = _Layer(self, initializer)
+            process = _Layer(self, _after(self._state.steps(), initializer))
             whole = {"function": function, "arguments": arguments, "classes": classes}
             # Listed here, a generator is found by workers however deep it is in an argument.
             lists = {"generators": self._generators, "order": list(columns)}
-            shared = _Layer(self, {**whole, **lists}, [process])
+            shared = _Layer(self, _after(self._state.links(), {**whole, **lists}), [process])
             self._add("process", self._data_of(process))
             self._add("shared", self._data_of(shared))
             self._add_values(own, references, [process, shared])
@@ -171,7 +178,9 @@ class Archive:
         path = os.path.join(self._folder, name)
         temporary = f"{path}.{uuid.uuid4().hex}.tmp"
         try:
-            with open(temporary, "wb") as file:
+            # What a program stores in a module may be a key.
+            mode = 0o600 if self._state.changes else 0o666
+            with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as file:
                 yield file
                 file.flush()
                 if self._syncs:
@@ -258,6 +267,11 @@ class _Layer(pickler.Pickler):
             state = value.__reduce_ex__(5)[2]
             return getattr, home, state, None, None, pickler.helper("set_state")
         return _reducers.reduce(value) or super().reducer_override(value)
+
+
+def _after(steps: list[Any], value: Any) -> Any:
+    """Pickles as the value, with the steps carried out before it is read."""
+    return Call(operator.getitem, (steps, value), 1) if steps else value
 
 
 def _cells(filenames: list[str]) -> dict[str, str]:

@@ -84,8 +84,6 @@ class Fingerprints:
         self.called_in_texts: set[str] = set()
         #: The variables that the initializer sets, by the id of their scope and by name.
         self.initialized: set[tuple[int, str]] = set()
-        #: The objects in user modules whose current state is sent to the calls.
-        self.restored: set[str] = set()
         #: The size in bytes of each captured variable, by name.
         self.sizes: dict[str, int] = {}
         #: The random generators in each argument that has any, by the argument's id.
@@ -110,6 +108,13 @@ class Fingerprints:
             parts["a docstring or type hint"] = joined(notes)
         self.details.update(self.code.details)
         self.extended.update(self.code.extended)
+        return parts
+
+    def further_parts(self, roots: Mapping[str, Any]) -> dict[str, str]:
+        """Fingerprints values that count as code, and are found only after the arguments."""
+        parts = self.code.parts(roots)
+        del parts["the Python version"]
+        self.details.update(self.code.details)
         return parts
 
     def of(self, name: str, value: Any, others: Sequence[Fingerprint] = ()) -> Fingerprint:
@@ -418,7 +423,6 @@ class _Walk:
         if generators.kind_of(value):
             self.generators[id(value)] = self._place(), value
         if home := self._found.users_modules.home_of(value):
-            self._found.restored.add(f"{home[0].__name__}.{home[1]}")
             yield "?", home
         reducer = cloudpickle.Pickler.dispatch_table.get(kind)
         reduced = reducer(value) if reducer else kind.__reduce_ex__(value, 5)

@@ -290,6 +290,8 @@ class ParallelMap:
             pickled = PickledMap(self.func, self._name, calls, _initializer(given))
             if pickled.found.users_modules.are_outdated():
                 pickled = PickledMap(self.func, self._name, calls, _initializer(given))
+            if not is_here:
+                pickled.state.refuse_edited_code()
             if self._splits_generators:
                 pickled.split_generators(earlier)
             pickled.request["pickled"]["warningFilters"] = program("warned").filters()
@@ -413,8 +415,6 @@ class ParallelMap:
                 pickled = self._pickled(calls, options, connection, is_here=True)
                 request["map"] = pickled.request
             variables = connection.ask(request, Display())
-        for text in pickled.module_warnings if pickled else ():
-            warn(text)
         positions = _chosen(variables, options.get("redo")) if position is None else [position]
         initializer, args = _initializer(options)
         if initializer is not None:

@@ -87,14 +87,6 @@ class UsersModules:
                 return sys.modules[name], variable
         return None
 
-    def name_of(self, value: Any) -> str | None:
-        """Returns the dotted name of a user module, or of an object in such a module."""
-        if isinstance(value, types.ModuleType):
-            return value.__name__ if value.__name__ in self.files else None
-        if isinstance(value, type) and value.__module__ in self.files:
-            return f"{value.__module__}.{value.__qualname__}"
-        return next((".".join(one) for one in self._variables.get(id(value), ())), None)
-
     @functools.cached_property
     def _variables(self) -> dict[int, list[tuple[str, str]]]:
         found: dict[int, list[tuple[str, str]]] = {}

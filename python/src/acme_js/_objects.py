@@ -9,13 +9,14 @@ from typing import Any
 
 from acme_js._archive import Archive
 from acme_js._arguments import Calls
-from acme_js._differences import differences, module_differences
+from acme_js._differences import differences
 from acme_js._fingerprint import Fingerprints
 from acme_js._generators import Children, SharedGenerators, key_of_call
 from acme_js._labels import describe_arguments
 from acme_js._map_fingerprints import MapDefinition, MapFingerprints, Settings
 from acme_js._migration import FORMAT, migrate
 from acme_js._programs import generators, program
+from acme_js._stored_state import StoredState
 
 #: A captured variable larger than this causes a warning.
 CAPTURED_BYTES = 100_000_000
@@ -29,13 +30,13 @@ class PickledMap:
     ) -> None:
         self.found = found = Fingerprints()
         self._map = MapFingerprints(MapDefinition(function, name, calls, initializer), found)
+        self.state = StoredState(found, function, initializer[0])
         #: None if calls get plain copies of generators, as joblib's do.
         self.generators: SharedGenerators | None = None
         #: The warnings to show before the first call.
         self.warnings: list[str] = []
         self._settings = self._read_settings()
-        self.module_warnings = list(module_differences(found, initializer[0]))
-        self.warnings += [*self.module_warnings, *differences(found, initializer[0])]
+        self.warnings += differences(found, initializer[0])
         self.warnings += [
             f"{name} uses the variable {variable} ({size / 1e6:.0f} MB), which is stored with the "
             "run and read by every worker; if calls need only a part, pass that"
@@ -82,7 +83,8 @@ class PickledMap:
         return {name: values for name, values in settings.items() if values}
 
     def _parts(self) -> dict[str, str]:
-        return {**self._map.code_parts, **self._map.setting_parts(self._settings)}
+        parts = {**self._map.code_parts, **self._map.setting_parts(self._settings)}
+        return self.state.added_to(parts)
 
     def split_generators(self, earlier: Children | None) -> None:
         """Gives each call its own stream of the generators that it shares with others."""
@@ -107,13 +109,15 @@ class PickledMap:
         if migration.record is not None:
             self._pickled.update(parts=self._parts(), migration=migration.record)
             self._pickled["extended"] = self.found.extended
+        if "parts" in migration.former:
+            migration.former["parts"] = self.state.added_to(migration.former["parts"])
         self.request["former"] = migration.former
         self.warnings += migration.warnings
 
     def write(self, folder: str, syncs: bool) -> None:
         function, _, calls, initializer = self._map.definition
         shared = [*self.generators.split, *self.generators.watched] if self.generators else []
-        archive = Archive(self.found, folder, syncs, shared)
+        archive = Archive(self.found, folder, syncs, shared, self.state)
         files = archive.write((function, initializer), calls, self._map.references, self._settings)
         self._pickled.update(folder=folder, files=files)
 

@@ -1,0 +1,85 @@
+"""Puts what a program has stored in its modules into those that this process imports.
+
+The pickles of a map call these functions by name. A place is a module's name and the steps from
+there, each an attribute, an item or a variable of a closure.
+"""
+
+from __future__ import annotations
+
+import collections
+import importlib
+import sys
+import types
+from collections.abc import Sequence
+from typing import Any
+
+from . import rebuild
+
+ATTRIBUTE, ITEM, CELL = "attribute", "item", "cell"
+
+Step = tuple[str, Any]
+
+
+def assign(module: str, steps: Sequence[Step], value: Any) -> None:
+    holder, (kind, key) = _at(module, steps[:-1]), steps[-1]
+    if kind == ITEM:
+        holder[key] = value
+    elif kind == CELL:
+        _cell(holder, key).cell_contents = value
+    elif isinstance(holder, type):
+        rebuild.put(holder, key, value)
+    elif isinstance(holder, types.FunctionType):
+        setattr(holder, key, value)
+    else:
+        # The object may be frozen, and its `__setattr__` has already had its turn.
+        vars(holder)[key] = value
+
+
+def refill(module: str, steps: Sequence[Step], value: Any) -> None:
+    """Changes a container in place, since other objects of the import may hold it too."""
+    old, kind = _at(module, steps), type(value)
+    is_array = kind is getattr(sys.modules.get("numpy"), "ndarray", None)
+    if type(old) is not kind or old is value:
+        assign(module, steps, value)
+    elif kind in (dict, set, collections.defaultdict, collections.OrderedDict):
+        old.clear()
+        old.update(value)
+    elif kind in (list, collections.deque):
+        old.clear()
+        old.extend(value)
+    elif is_array and old.flags.writeable and (old.shape, old.dtype) == (value.shape, value.dtype):
+        old[...] = value
+    else:
+        assign(module, steps, value)
+
+
+def remove(module: str, steps: Sequence[Step], _: None) -> None:
+    holder, (kind, key) = _at(module, steps[:-1]), steps[-1]
+    if isinstance(holder, type):
+        delattr(holder, key)
+    else:
+        (holder if kind == ITEM else vars(holder)).pop(key, None)
+
+
+def link(module: str, steps: Sequence[Step], value: Any) -> None:
+    """Gives a module the call's copy of its object, unless only a call would make its holder."""
+    try:
+        _at(module, steps)
+    except (LookupError, AttributeError, TypeError):
+        return
+    assign(module, steps, value)
+
+
+def _at(module: str, steps: Sequence[Step]) -> Any:
+    value: Any = importlib.import_module(module)
+    for kind, key in steps:
+        if kind == ATTRIBUTE:
+            own = vars(value)
+            value = own[key] if key in own else getattr(value, key)
+        else:
+            value = value[key] if kind == ITEM else _cell(value, key).cell_contents
+    return value
+
+
+def _cell(function: Any, name: str) -> Any:
+    return function.__closure__[function.__code__.co_freevars.index(name)]

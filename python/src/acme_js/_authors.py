@@ -1,0 +1,160 @@
+"""Tells who may have changed a variable of a module: an import, the calls' code, or the program."""
+
+from __future__ import annotations
+
+import ast
+import dis
+import functools
+import itertools
+import linecache
+import sys
+import types
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from acme_js._module_files import ModuleFile
+from acme_js._modules import UsersModules
+from acme_js._programs import definitions, generators
+from acme_js._programs import program as load_program
+from acme_js._reach import Reach, imported_by
+from acme_js._snapshots import Place
+from acme_js._source_uses import Function, Source, Uses, followed, parse
+
+#: How many parsed cells are cached.
+CELLS_MAX = 10_000
+
+#: Objects of these modules have no state that could affect a result.
+_CONSTANTS = ("pathlib", "datetime", "decimal", "fractions", "logging", "_thread")
+
+
+class Authors:
+    """``imports`` are the modules that a worker imports first, and ``mapped`` is the function."""
+
+    def __init__(self, modules: UsersModules, reach: Reach, imports: list[str], mapped: Any) -> None:
+        sources = {name: ModuleFile.read(path).source for name, path in modules.files.items()}
+        texts = _main_texts()
+        cells = [_cell(text) for text in texts]
+        self.functions = [x for one in (*sources.values(), *cells) for x in one.functions]
+        self._volatile = {name for one in sources.values() for name in one.volatile}
+        self._root = getattr(_unwrapped(mapped), "__name__", "")
+        reached = {one.__code__.co_name for one in reach.functions}
+        self._of_calls = {x for x in reached if x in reach.names or x.startswith("__")}
+        self._of_calls.add(self._root)
+        #: What the code of the calls does, which has run here if the user has tried it.
+        self.calls = Uses()
+        for function in self.functions:
+            if not function.names.isdisjoint(self._of_calls):
+                self.calls.add(function.uses)
+        repeated = _with_their_imports(imports, sources)
+        #: What the imports do that workers repeat.
+        self.imports = followed([sources[name].top for name in repeated], self.functions)
+        start = [one.top for one in cells]
+        start += [one.top for name, one in sources.items() if name not in repeated]
+        # A program whose text is unknown may have done anything.
+        start.append(Uses(named=_running_functions(), is_dynamic=not texts))
+        self.program = followed(start, self.functions, self._part_of_program)
+
+    def _part_of_program(self, function: Function, program: Uses) -> Uses | None:
+        if function.names.isdisjoint(self._of_calls):
+            return function.uses
+        is_called = self._root not in function.names and function.names & program.called
+        return function.settings if is_called else None
+
+    def may_be_stored(self, place: Place, value: Any) -> bool:
+        """Whether the program may have assigned or changed this very value."""
+        program, name = self.program, place.name
+        if name in program.assigned or program.is_dynamic:
+            return True
+        if issubclass(type(value), definitions.DEFINITIONS):
+            return name in program.changed and not isinstance(value, types.ModuleType)
+        return not is_constant(value) and (name in program.named or name in program.changed)
+
+    def is_left_to_workers(self, place: Place, value: Any, is_whole: bool) -> bool:
+        """Whether a difference from a new import is not due to the program."""
+        program, name = self.program, place.name
+        if name in program.assigned:
+            return False
+        if generators.kind_of(value) or (is_whole and name in self._volatile):
+            return True
+        if place.is_item or issubclass(type(value), definitions.DEFINITIONS):
+            return False
+        if name in self.calls.assigned:
+            return not (name in program.changed or (program.is_dynamic and is_constant(value)))
+        if name in self.calls.changed:
+            # The members of an object are told apart by their own names.
+            return (is_whole or isinstance(value, dict)) and not program.may_change(name)
+        is_named = name in program.named or program.is_dynamic or len(place.steps) > 1
+        return name in self.calls.passed and not is_named and not is_constant(value)
+
+
+def is_constant(value: Any) -> bool:
+    """Whether a value can only be replaced, and not changed."""
+    if type(value) in (tuple, frozenset):
+        return all(map(is_constant, value))
+    return type(value) in definitions.PLAIN or type(value).__module__.startswith(_CONSTANTS)
+
+
+def assigned_by(functions: Iterable[types.FunctionType]) -> set[str]:
+    """The globals and attributes that these functions assign before any branch."""
+    names: set[str] = set()
+    for function in functions:
+        steps = dis.get_instructions(function)
+        first = itertools.takewhile(lambda one: "JUMP" not in one.opname, steps)
+        if function.__name__ != "__init__":
+            names.update(x.argval for x in first if x.opname in ("STORE_GLOBAL", "STORE_ATTR"))
+    return names
+
+
+def _unwrapped(function: Any) -> Any:
+    """Finds the function in a ``functools.partial``, and in a call of the joblib backend."""
+    if type(function) is functools.partial:
+        return _unwrapped(function.func)
+    if type(function) is load_program("joblib_call").JoblibCall:
+        return _unwrapped(function.function)
+    return function if hasattr(function, "__name__") else type(function).__call__
+
+
+def _with_their_imports(names: list[str], sources: dict[str, Source]) -> set[str]:
+    found: set[str] = set()
+    pending = list(names)
+    while pending:
+        name = pending.pop()
+        pending += filter(None, [name.rpartition(".")[0]])
+        if name in sources and name not in found:
+            found.add(name)
+            for statement in sources[name].statements:
+                if isinstance(statement.node, (ast.Import, ast.ImportFrom)):
+                    pending += imported_by(statement.node, name)
+    return found
+
+
+def _main_texts() -> list[str]:
+    """The cells that the kernel has run, or the text of the script."""
+    scope = vars(sys.modules["__main__"])
+    if cells := scope.get("_ih"):
+        return list(cells)
+    if sys.argv[:1] == ["-c"] and "-c" in sys.orig_argv[:-1]:
+        return [sys.orig_argv[sys.orig_argv.index("-c") + 1]]
+    text = "".join(linecache.getlines(scope.get("__file__") or ""))
+    return [text] if text and not sys.flags.interactive else []
+
+
+@functools.lru_cache(CELLS_MAX)
+def _cell(text: str) -> Source:
+    return Source(parse(text), is_main=True)
+
+
+def _running_functions() -> set[str]:
+    """A framework may have called the program's function, as Hydra and pytest do."""
+    return {one.f_code.co_name for one in _frames() if _is_programs(one.f_globals)}
+
+
+def _is_programs(scope: dict[str, Any]) -> bool:
+    return scope.get("__package__") != "acme_js" and not definitions.is_installed(scope)
+
+
+def _frames() -> Iterator[types.FrameType]:
+    frame: types.FrameType | None = sys._getframe()
+    while frame is not None:
+        yield frame
+        frame = frame.f_back
