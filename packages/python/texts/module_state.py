@@ -74,7 +74,7 @@ def _at(module: str, steps: Sequence[Step]) -> Any:
     value: Any = importlib.import_module(module)
     for kind, key in steps:
         if kind == ATTRIBUTE:
-            own = vars(value)
+            own = getattr(value, "__dict__", {})
             value = own[key] if key in own else getattr(value, key)
         else:
             value = value[key] if kind == ITEM else _cell(value, key).cell_contents

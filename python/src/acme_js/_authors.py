@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import ast
+import datetime
 import dis
 import functools
+import inspect
 import itertools
 import linecache
 import sys
+import time
 import types
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from acme_js._module_files import ModuleFile
+from acme_js._module_files import ModuleFile, process_start
 from acme_js._modules import UsersModules
 from acme_js._programs import definitions, generators
 from acme_js._programs import program as load_program
@@ -30,7 +33,9 @@ _CONSTANTS = ("pathlib", "datetime", "decimal", "fractions", "logging", "_thread
 class Authors:
     """``imports`` are the modules that a worker imports first, and ``mapped`` is the function."""
 
-    def __init__(self, modules: UsersModules, reach: Reach, imports: list[str], mapped: Any) -> None:
+    def __init__(
+        self, modules: UsersModules, reach: Reach, imports: list[str], mapped: Any
+    ) -> None:
         sources = {name: ModuleFile.read(path).source for name, path in modules.files.items()}
         texts = _main_texts()
         cells = [_cell(text) for text in texts]
@@ -39,12 +44,17 @@ class Authors:
         self._root = getattr(_unwrapped(mapped), "__name__", "")
         reached = {one.__code__.co_name for one in reach.functions}
         self._of_calls = {x for x in reached if x in reach.names or x.startswith("__")}
+        # The wrapper that a decorator makes runs under another name.
+        wrappers = (one for one in reach.functions if one.__code__.co_flags & inspect.CO_NESTED)
+        self._of_calls.update(one.__code__.co_name for one in wrappers)
         self._of_calls.add(self._root)
         #: What the code of the calls does, which has run here if the user has tried it.
         self.calls = Uses()
         for function in self.functions:
             if not function.names.isdisjoint(self._of_calls):
                 self.calls.add(function.uses)
+            if function.is_cached_property:
+                self.calls.assigned |= function.names
         repeated = _with_their_imports(imports, sources)
         #: What the imports do that workers repeat.
         self.imports = followed([sources[name].top for name in repeated], self.functions)
@@ -65,6 +75,9 @@ class Authors:
         program, name = self.program, place.name
         if name in program.assigned or program.is_dynamic:
             return True
+        if place.is_cell and not self.is_left_to_workers(place, value, True):
+            # The program calls a closure by another name than its own.
+            return any(name in x.uses.assigned or name in x.uses.changed for x in self.functions)
         if issubclass(type(value), definitions.DEFINITIONS):
             return name in program.changed and not isinstance(value, types.ModuleType)
         return not is_constant(value) and (name in program.named or name in program.changed)
@@ -72,10 +85,12 @@ class Authors:
     def is_left_to_workers(self, place: Place, value: Any, is_whole: bool) -> bool:
         """Whether a difference from a new import is not due to the program."""
         program, name = self.program, place.name
-        if name in program.assigned:
+        if name in (program.keys if place.is_item else program.assigned):
             return False
-        if generators.kind_of(value) or (is_whole and name in self._volatile):
+        if generators.kind_of(value):
             return True
+        if is_whole and name in self._volatile and name not in program.changed:
+            return not program.is_dynamic or _is_time_of_process(value)
         if place.is_item or issubclass(type(value), definitions.DEFINITIONS):
             return False
         if name in self.calls.assigned:
@@ -92,6 +107,11 @@ def is_constant(value: Any) -> bool:
     if type(value) in (tuple, frozenset):
         return all(map(is_constant, value))
     return type(value) in definitions.PLAIN or type(value).__module__.startswith(_CONSTANTS)
+
+
+def _is_time_of_process(value: Any) -> bool:
+    seconds = value.timestamp() if type(value) is datetime.datetime else value
+    return type(seconds) in (int, float) and process_start() - 1 <= seconds <= time.time()
 
 
 def assigned_by(functions: Iterable[types.FunctionType]) -> set[str]:

@@ -13,6 +13,7 @@ import pickle
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator
 from typing import Any
 
 from acme_js._modules import UsersModules
@@ -56,7 +57,7 @@ def _changed(path: str) -> float | None:
 def _ask(modules: UsersModules, imports: list[str], places: list[Place]) -> Imported:
     pinned = {name: os.path.abspath(path) for name, path in modules.pinned.items()}
     with tempfile.NamedTemporaryFile() as file:
-        request = pickle.dumps((pinned, imports, places, file.name))
+        request = pickle.dumps((pinned, imports, list(modules.files), places, file.name))
         with contextlib.suppress(OSError, subprocess.SubprocessError, EOFError):
             subprocess.run(
                 [sys.executable, "-c", _START],
@@ -71,21 +72,29 @@ def _ask(modules: UsersModules, imports: list[str], places: list[Place]) -> Impo
     return {}
 
 
-def answer(pinned: dict[str, str], imports: list[str], places: list[Place], path: str) -> None:
-    """Runs in the other process."""
+def answer(
+    pinned: dict[str, str], imports: list[str], order: list[str], places: list[Place], path: str
+) -> None:
+    """Runs in the other process. ``order`` has each module after those that it imports."""
     finder = program("modules").StoredModules({}, pinned)
     finder.install(program("places").Places([os.getcwd()]), lambda *_: None)
-    for name in dict.fromkeys([*imports, *(one.module for one in places)]):
-        with contextlib.suppress(Exception, SystemExit):
-            importlib.import_module(name)
-    snapshots = Snapshots()
     imported: Imported = {}
-    for place in places:
-        if place.module in sys.modules:
-            scope = vars(sys.modules[place.module])
-            is_made = place.name in scope
-            imported[place] = snapshots.of(place, scope[place.name]) if is_made else None
+    later = [one for one in order if any(place.module == one for place in places)]
+    # A module that workers would not import by themselves must not fill those that they do.
+    for names in (imports, *([one] for one in later)):
+        for name in names:
+            with contextlib.suppress(Exception, SystemExit):
+                importlib.import_module(name)
+        loaded = [one for one in places if one.module in sys.modules and one not in imported]
+        imported.update(_described(loaded) if loaded else {})
     with open(path, "wb") as file:
         pickle.dump(imported, file)
     # Threads and exit handlers of the modules must neither delay the map nor save anything.
     os._exit(0)
+
+
+def _described(places: list[Place]) -> Iterator[tuple[Place, Snapshot | None]]:
+    snapshots = Snapshots()
+    for place in places:
+        scope = vars(sys.modules[place.module])
+        yield place, snapshots.of(place, scope[place.name]) if place.name in scope else None

@@ -75,18 +75,18 @@ class ModuleFile:
 
     def may_be_edited(self, module: Any) -> bool:
         """Whether the file may hold other code than the module was loaded from."""
-        if self._changed < _process_start() - CLOCK_SLACK_SECONDS or self.code is None:
+        if self._changed < process_start() - CLOCK_SLACK_SECONDS or self.code is None:
             return False
         # Other loaders, such as pytest's, change the code.
         if not isinstance(module.__spec__.loader, importlib.machinery.SourceFileLoader):
             return False
-        return self._changed > _process_start() or not _is_cached(module)
+        return self._changed > process_start() or not _is_cached(module)
 
     def was_edited(self, module: Any) -> bool:
         """Whether the file is known to differ from the bytecode that the import has cached."""
         cached = _cached_code(module) if self.may_be_edited(module) else None
         if cached is None or self.code is None:
-            return self._changed > _process_start() and self.code is not None
+            return self._changed > process_start() and self.code is not None
         return cached != self.code and _bytecode.digest(cached) != _bytecode.digest(self.code)
 
     def has_code(self, code: types.CodeType) -> bool:
@@ -158,10 +158,11 @@ def _cached_code(module: Any) -> Any:
 
 
 @functools.cache
-def _process_start() -> float:
+def process_start() -> float:
     try:
         ticks = int(pathlib.Path("/proc/self/stat").read_text().rpartition(")")[2].split()[19])
-        age = time.clock_gettime(time.CLOCK_BOOTTIME) - ticks / os.sysconf("SC_CLK_TCK")
+        # Round up, so that a file written just before the start does not count as edited.
+        age = time.clock_gettime(time.CLOCK_BOOTTIME) - (ticks + 1) / os.sysconf("SC_CLK_TCK")
     except (OSError, AttributeError):
         return -math.inf
     return time.time() - age

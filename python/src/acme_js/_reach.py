@@ -61,7 +61,8 @@ class Reach:
         if type(value) is not types.ModuleType or value.__name__ not in self._users.files:
             return False
         functions = (one for one in self._pending if type(one) is types.FunctionType)
-        return not any(value is x for one in functions for x in definitions.globals_of(one).values())
+        held = (x for one in functions for x in definitions.globals_of(one).values())
+        return not any(value is one for one in held)
 
     def _add_attributes(self) -> None:
         whole = self._whole | (set() if _LOOKUPS.isdisjoint(self.names) else self._passed)
@@ -146,7 +147,7 @@ class Reach:
         for relative in uses.imports:
             with contextlib.suppress(ImportError, ValueError):
                 self._add_import(importlib.util.resolve_name(relative, package))
-        if not uses.names.isdisjoint({"import_module", "__import__", "modules"}):
+        if {"import_module", "__import__"} & uses.names or {"sys", "modules"} <= uses.names:
             self._pending += [sys.modules[one] for one in self._users.files]
         return uses
 

@@ -43,6 +43,10 @@ class Place(NamedTuple):
     def is_item(self) -> bool:
         return bool(self.steps[-1][0] == module_state.ITEM)
 
+    @property
+    def is_cell(self) -> bool:
+        return bool(self.steps[-1][0] == module_state.CELL)
+
     def child(self, step: Step) -> Place:
         return Place(self.module, (*self.steps, step))
 
@@ -70,16 +74,15 @@ class Snapshots:
 
     def kind(self, value: Any) -> str:
         if type(value) is types.FunctionType:
-            return f"{value.__globals__.get('__name__')} {_bytecode.digest(value.__code__)}"
+            code = value.__code__
+            return f"{value.__globals__.get('__name__')} {code.co_name} {code.co_freevars}"
         kind = value if isinstance(value, type) else type(value)
-        return f"{kind is value} {kind.__module__} {kind.__qualname__}"
+        return f"{kind is value} {[(x.__module__, x.__qualname__) for x in kind.__mro__]}"
 
     def digest(self, value: Any) -> str:
         # A function's fingerprint would include the variables that it uses.
-        if type(value) in (staticmethod, classmethod, property):
-            return self.kind(value.fget if type(value) is property else value.__func__)
         if type(value) is types.FunctionType:
-            return self.kind(value)
+            return f"{self.kind(value)} {_bytecode.digest(value.__code__)}"
         return self.fingerprint(value)
 
     def fingerprint(self, value: Any) -> str:
@@ -99,6 +102,10 @@ class Snapshots:
             return {(module_state.ITEM, key): one for key, one in value.items()}
         if kind is types.FunctionType:
             return _members_of_function(value)
+        if kind in (staticmethod, classmethod, definitions.CACHED_FUNCTION):
+            return _attributes({"__wrapped__": value.__wrapped__})
+        if kind is property:
+            return _attributes({"fget": value.fget, "fset": value.fset})
         if issubclass(kind, type):
             if str(place) != f"{value.__module__}.{value.__qualname__}":
                 return None
@@ -129,5 +136,6 @@ def _members_of_function(function: types.FunctionType) -> dict[Step, Any] | None
             return None
     defaults = {"__defaults__": function.__defaults__, "__kwdefaults__": function.__kwdefaults__}
     members = _attributes({**definitions.members_of(function), **defaults})
+    members[module_state.ATTRIBUTE, "__code__"] = function.__code__
     cells = definitions.closure_of(function)
     return {**members, **{(module_state.CELL, name): one for name, _, one in cells}}

@@ -37,11 +37,13 @@ class Uses:
     changed: set[str] = dataclasses.field(default_factory=set)
     #: Given to other code or to another name, which may change them.
     passed: set[str] = dataclasses.field(default_factory=set)
+    #: The literal keys that it sets in dicts.
+    keys: set[str] = dataclasses.field(default_factory=set)
     #: Whether it assigns names that it computes, as with ``setattr``.
     is_dynamic: bool = False
 
     def add(self, other: Uses) -> None:
-        for kind in ("named", "called", "assigned", "changed", "passed"):
+        for kind in ("named", "called", "assigned", "changed", "passed", "keys"):
             getattr(self, kind).update(getattr(other, kind))
         self.is_dynamic |= other.is_dynamic
 
@@ -56,6 +58,7 @@ class Function:
     uses: Uses
     #: Those uses without what looks like filling a cache or counting.
     settings: Uses
+    is_cached_property: bool
 
 
 @dataclasses.dataclass
@@ -163,36 +166,53 @@ def _bound(nodes: list[ast.AST], prefix: str) -> list[str]:
 
 def _function(node: ast.FunctionDef | ast.AsyncFunctionDef, owner: ast.AST, main: bool) -> Function:
     nodes = [one for line in node.body for one in ast.walk(line)]
-    declared = {x for one in nodes if isinstance(one, (ast.Global, ast.Nonlocal)) for x in one.names}
+    declarations = (one for one in nodes if isinstance(one, (ast.Global, ast.Nonlocal)))
+    declared = {name for one in declarations for name in one.names}
     parameters = {one.arg for one in ast.walk(node.args) if isinstance(one, ast.arg)}
     local = (parameters | set(_bound(list(node.body), ""))) - declared
     uses = _uses_of(node.body, local, set() if main else declared)
     if node.name in _CONSTRUCTORS:
         own = (one for one in nodes if isinstance(one, ast.Attribute))
         uses.assigned -= {one.attr for one in own if getattr(one.value, "id", "") == "self"}
-    if any("cached_property" in _chain(one) for one in node.decorator_list):
-        uses.assigned.add(node.name)
+    is_cached = any("cached_property" in _chain(one) for one in node.decorator_list)
     is_special = isinstance(owner, ast.ClassDef) and node.name.startswith("__")
     names = {node.name, getattr(owner, "name", "")} if is_special else {node.name}
     if not any(isinstance(one, (ast.Return, ast.Yield)) and one.value for one in nodes):
-        return Function(names, uses, uses)
+        return Function(names, uses, uses, is_cached)
     parameters -= {"self", "cls"}
-    lines = [one for one in nodes if _is_setting(one, parameters)]
+    tested = _tested(nodes)
+    lines = [one for one in nodes if _is_setting(one, parameters, tested)]
     kept = _uses_of(lines, local, declared)
     settings = dataclasses.replace(kept, named=uses.named, called=uses.called, passed=set())
-    return Function(names, uses, settings)
+    return Function(names, uses, settings, is_cached)
 
 
-def _is_setting(node: ast.AST, parameters: set[str]) -> bool:
-    """Whether a line of a function that returns a value keeps something that its caller chose."""
+def _tested(nodes: list[ast.AST]) -> set[str]:
+    """The names that a function looks into before it acts, as it does with a cache."""
+    tests: list[ast.AST] = []
+    for node in nodes:
+        if isinstance(node, (ast.If, ast.IfExp, ast.BoolOp)):
+            tests.append(getattr(node, "test", node))
+        elif isinstance(node, ast.Try):
+            tests += node.body
+        elif isinstance(node, ast.Call) and _chain(node.func)[:1] == ["get"]:
+            tests.append(node.func)
+    texts = (x for test in tests for x in ast.walk(test) if isinstance(x, ast.Constant))
+    return _uses_of(tests).named | {str(one.value) for one in texts}
+
+
+def _is_setting(node: ast.AST, parameters: set[str], tested: set[str]) -> bool:
+    """Whether a line of a function that returns a value does more than fill a cache or count."""
     if isinstance(node, ast.Assign):
+        if all(tested.isdisjoint(_chain(one)[:1]) for one in node.targets):
+            return True
         if any(isinstance(one, ast.Subscript) for one in node.targets):
             return getattr(node.value, "id", None) in parameters
         return bool(parameters)
     if isinstance(node, ast.Call):
-        name = _chain(node.func)[:1]
+        name = (_chain(node.func) or [""])[0]
         is_given = bool(node.args) and getattr(node.args[-1], "id", None) in parameters
-        return name in (["setattr"], ["update"]) or (is_given and name in (["append"], ["add"]))
+        return name in ("setattr", "update", "extend") or (is_given and name in ("append", "add"))
     return False
 
 
@@ -227,6 +247,8 @@ def _note_access(node: ast.Attribute | ast.Subscript, uses: Uses, local: set[str
     else:
         uses.assigned.update([name] if name else [])
         uses.changed.update(_chain(node.value, local))
+        if isinstance(node, ast.Subscript) and isinstance(node.slice, ast.Constant):
+            uses.keys.add(str(node.slice.value))
 
 
 def _note_call(node: ast.Call, uses: Uses, local: set[str]) -> None:
@@ -235,6 +257,9 @@ def _note_call(node: ast.Call, uses: Uses, local: set[str]) -> None:
     texts = [x.value for x in node.args if isinstance(x, ast.Constant) and isinstance(x.value, str)]
     if name in _MUTATORS:
         uses.changed.update(owners)
+        uses.keys.update(one.arg for one in node.keywords if one.arg)
+        for given in (one for one in node.args if isinstance(one, ast.Dict)):
+            uses.keys.update(str(one.value) for one in given.keys if isinstance(one, ast.Constant))
     elif name == "seed":
         uses.assigned.update(owners[:1])
     elif name in _SETTERS and node.args:

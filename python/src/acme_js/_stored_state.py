@@ -9,7 +9,6 @@ then get the differences; see ``module_state.py`` among their programs.
 from __future__ import annotations
 
 import ast
-import functools
 import sys
 import types
 from collections.abc import Callable, Iterator
@@ -43,6 +42,7 @@ class StoredState:
         self._parts: dict[str, str] = {}
         roots = [*found.definitions.values(), *found.imported.values()]
         self._reach = Reach(self._modules, roots if self._modules.files else ())
+        self._edited = list(filter(self._is_edited, self._reach.functions))
         if not self._reach.variables:
             return
         self._imports = [name for name in self._modules.files if name in found.modules]
@@ -73,19 +73,25 @@ class StoredState:
         return _steps(self._links)
 
     def refuse_edited_code(self) -> None:
-        for function in self._reach.functions:
-            name, code = self._reach.module_of(function), function.__code__
-            if name is None or id(function) in self._found.definitions:
-                continue
-            path, module = self._modules.files[name], sys.modules[name]
-            if code.co_filename == module.__file__ and self._file(name).may_be_edited(module):
-                if not self._file(name).has_code(code):
-                    raise AcmeError(
-                        f"{function.__qualname__} in {path} was edited after it was imported, so "
-                        f"calls would run other code than this process: call importlib.reload on "
-                        f"{name} and then on the modules that import from it, or restart Python",
-                        "MODULE_OUTDATED",
-                    )
+        """Raises for an edit that the calls cannot undo. Most functions get their former code."""
+        sent = {id(one.value) for one in self.changes}
+        codes = (one.__code__ for one in self._edited if id(one) not in self._found.definitions)
+        lost = [f"{x.co_name} in {x.co_filename}" for x in codes if id(x) not in sent]
+        lost += [str(x.place) for x in self.changes if _is_home(x.place, x.value)]
+        if lost:
+            raise AcmeError(
+                f"{lost[0]} was edited after it was imported, so calls would run other code than "
+                "this process: call importlib.reload on its module and then on those that import "
+                "from it, or restart Python",
+                "MODULE_OUTDATED",
+            )
+
+    def _is_edited(self, function: types.FunctionType) -> bool:
+        name, code = self._reach.module_of(function), function.__code__
+        if name is None or code.co_filename != sys.modules[name].__file__:
+            return False
+        file = self._file(name)
+        return file.may_be_edited(sys.modules[name]) and not file.has_code(code)
 
     def _file(self, module: str) -> ModuleFile:
         return ModuleFile.read(self._modules.files[module])
@@ -94,9 +100,12 @@ class StoredState:
         """What an import makes of each variable that may hold something else now."""
         known: Imported = {}
         doubtful = []
-        was_edited = functools.cache(lambda name: self._file(name).was_edited(sys.modules[name]))
+        edited = {name for name, _ in self._reach.variables}
+        edited = {name for name in edited if self._file(name).was_edited(sys.modules[name])}
+        current = (one for one in self._edited if id(one) not in self._found.definitions)
+        edited.update(filter(None, map(self._reach.module_of, current)))
         for place, value in self._variables.items():
-            if self._is_as_written(place, value):
+            if self._is_as_written(place, value, place.module in edited):
                 continue
             file = self._file(place.module)
             statements = file.statements_of(place.name)
@@ -106,28 +115,36 @@ class StoredState:
                 known[place] = self._snapshots.of(place, file.constants[place.name])
             elif _is_of_main(value) or (is_new and self._is_assigned_later(place.name)):
                 known[place] = None
-            elif was_edited(place.module) or self._may_be_stored(place, value):
+            elif place.module in edited or self._may_be_stored(place, value):
                 doubtful.append(place)
         imported = freshly_imported(self._modules, self._imports, doubtful) if doubtful else {}
         for place in doubtful:
             # If the import has failed, sending a value is safe, but stopping the map is not.
-            if place in imported or self._is_sendable(self._variables[place]):
+            value = self._variables[place]
+            is_data = not issubclass(type(value), definitions.DEFINITIONS)
+            is_set = is_data or place.name in self._authors.program.assigned
+            if place in imported or (is_set and self._is_sendable(value)):
                 known[place] = imported.get(place)
         return known
 
-    def _is_as_written(self, place: Place, value: Any) -> bool:
+    def _is_as_written(self, place: Place, value: Any, is_edited: bool) -> bool:
         """Whether it is plainly what an import statement or a ``def`` has made."""
         origin = origin_of(self._modules, place.module, place.name)
         if origin is not None:
             return vars(sys.modules[origin[0]])[origin[1]] is value
         statements = self._file(place.module).statements_of(place.name)
-        if isinstance(value, types.ModuleType) or not statements:
-            is_assigned = place.name in self._authors.program.assigned
-            return isinstance(value, types.ModuleType) and not is_assigned
-        if type(value) is not types.FunctionType or value.__qualname__ != place.name:
+        program = self._authors.program
+        nodes = [one.node for one in statements]
+        is_imported = any(isinstance(one, (ast.Import, ast.ImportFrom)) for one in nodes)
+        if isinstance(value, types.ModuleType) and not statements:
+            return place.name not in program.assigned
+        if isinstance(value, types.ModuleType) or is_imported:
+            # What a library's own objects hold is a setting of that library.
+            is_replaced = program.is_dynamic and is_constant(value)
+            return not (is_edited or is_replaced or place.name in program.assigned)
+        if is_edited or type(value) is not types.FunctionType or not _is_home(place, value):
             return False
-        is_bare = not (vars(value) or value.__closure__ or len(statements) > 1)
-        return is_bare and self._reach.module_of(value) == place.module
+        return not (vars(value) or value.__closure__ or len(statements) > 1)
 
     def _may_change_at_import(self, place: Place, value: Any) -> bool:
         imports = self._authors.imports
@@ -152,7 +169,7 @@ class StoredState:
 
     def _differences(self, place: Place, value: Any, before: Snapshot | None) -> Iterator[Change]:
         members, program = self._snapshots.members(place, value), self._authors.program
-        is_assigned = not place.is_item and place.name in program.assigned
+        is_assigned = place.name in (program.keys if place.is_item else program.assigned)
         is_new_item = before is None and place.is_item
         if not is_new_item and self._authors.is_left_to_workers(place, value, members is None):
             return
@@ -176,7 +193,7 @@ class StoredState:
                 inner += self._differences(place.child(step), one, before.members.get(step))
             kept = [step for step in before.members if step in members]
             is_reordered = isinstance(value, dict) and list(members)[: len(kept)] != kept
-            is_replaced = is_assigned and bool(inner) and not isinstance(value, type)
+            is_replaced = is_assigned and bool(inner) and not _is_home(place, value)
             yield from [whole] if is_reordered or is_replaced else inner
 
     def _is_initialized(self, change: Change) -> bool:
@@ -257,12 +274,16 @@ class StoredState:
     def _shared_objects(self) -> Iterator[Change]:
         """Yields the objects that both the modules and the map's own variables have."""
         copied = {id(one) for one in self._found.alive}
+        last = Place("", ())
         for place, value in self._places():
+            if _is_inside(place, last):
+                continue
             held = value if place.name == "__defaults__" and value else [value]
             if any(id(one) in copied and self._is_copied(one) for one in held):
                 is_set = not self._initialized.isdisjoint(key for _, key in place.steps)
-                if not is_set and self._is_sendable(value):
+                if not is_set and (id(value) in copied or self._is_sendable(value)):
                     self._found.modules.add(place.module)
+                    last = place
                     yield Change(module_state.link, place, value)
 
     def _is_copied(self, value: Any) -> bool:
@@ -275,6 +296,13 @@ def _is_mutable(value: Any) -> bool:
 
 def _is_of_main(value: Any) -> bool:
     return issubclass(type(value), (type, types.FunctionType)) and value.__module__ == "__main__"
+
+
+def _is_home(place: Place, value: Any) -> bool:
+    """Whether a function or class is pickled as this place's name, so that sending does nothing."""
+    if not issubclass(type(value), (type, types.FunctionType, definitions.CACHED_FUNCTION)):
+        return False
+    return str(place) == f"{value.__module__}.{value.__qualname__}"
 
 
 def _is_inside(place: Place, outer: Place) -> bool:

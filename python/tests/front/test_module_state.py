@@ -23,6 +23,10 @@ def report(**options):
 """
 
 
+def edit(old, new):
+    return f"p = pathlib.Path('model.py'); p.write_text(p.read_text().replace{old, new})\n"
+
+
 class Project(unittest.TestCase):
     def create(self, files, script, end="report()"):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -37,7 +41,8 @@ class Project(unittest.TestCase):
     def kept(self, number=5):
         """Checks that each map equals the loop, and returns how many results each has kept."""
         ended = self.start(number)
-        self.assertEqual((ended.returncode, ended.stderr), (0, ""))
+        self.assertEqual(ended.returncode, 0, ended.stderr)
+        self.assertNotIn("warn", ended.stderr.lower())
         reports = [json.loads(one) for one in re.findall(r"(?m)^\[\d, \[.*", ended.stdout)]
         for _, results, loop in reports:
             self.assertEqual(results, loop)
@@ -97,19 +102,17 @@ class Rules(Project):
         self.create(USUAL, FIT, end)
         self.assertEqual(len(self.kept()), 3)
 
-    def test_an_edit_stops_the_map_only_if_it_changes_code_that_is_reached(self):
-        def edit(old, new):
-            return f"p = pathlib.Path('model.py'); p.write_text(p.read_text().replace{old, new})\n"
-
-        harmless = edit("offset = value", "offset = -value") + edit("offset = 0", "offset = 10")
-        harmless += edit("TWICE = 2 *", "TWICE = 20 *")
-        self.create(USUAL, FIT, f"{harmless}report()")
-        self.assertEqual(self.kept(), [0])
-        self.create(USUAL, FIT, edit("return x", "return -x") + "report()")
-        self.assertRegex(self.start().stderr, "helper in model.py was edited.*reload")
+    def test_calls_run_a_module_as_it_was_before_an_edit(self):
+        edits = edit("offset = value", "offset = -value") + edit("offset = 0", "offset = 10")
+        edits += edit("TWICE = 2 *", "TWICE = 20 *") + edit("return x", "return -x")
         reload = "work = importlib.reload(model).fit\n"
-        self.create(USUAL, FIT, edit("return x", "return -x") + reload + "report()")
-        self.assertEqual(self.kept(), [0])
+        self.create(USUAL, FIT, f"{edits}report()\n{reload}report()")
+        self.assertEqual(self.kept(), [0, 0])
+
+    def test_an_edit_that_cannot_be_undone_stops_the_map(self):
+        decorate = edit("def helper", "@__import__('functools').cache\ndef helper")
+        self.create(USUAL, FIT, f"{decorate}report()")
+        self.assertRegex(self.start().stderr, "model.helper was edited.*reload")
 
     def test_a_module_generator_of_the_program_gives_streams(self):
         files = {"lab.py": "import random\nrng = random.Random(0)\nfit = lambda x: rng.random()"}
