@@ -56,6 +56,10 @@ it("keeps results through edits that cannot matter", { timeout: 300_000 }, (cont
   expectFrontTests(pythonFor(context), ...edits),
 );
 
+it("sends what a program has stored in its modules", { timeout: 900_000 }, (context) =>
+  expectFrontTests(pythonFor(context), isSoak ? "test_module_state" : "test_module_state.Quick"),
+);
+
 const reuse = onlyInCi(
   "test_reuse.Reuse",
   "test_the_next_map_keeps_libraries_and_gets_everything_else_anew",

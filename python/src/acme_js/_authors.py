@@ -43,7 +43,7 @@ class Authors:
         self._volatile = {name for one in sources.values() for name in one.volatile}
         self._root = getattr(_unwrapped(mapped), "__name__", "")
         reached = {one.__code__.co_name for one in reach.functions}
-        self._of_calls = {x for x in reached if x in reach.names or x.startswith("__")}
+        self._of_calls = {x for x in reached if x in reach.names_in_functions or x[:2] == "__"}
         # The wrapper that a decorator makes runs under another name.
         wrappers = (one for one in reach.functions if one.__code__.co_flags & inspect.CO_NESTED)
         self._of_calls.update(one.__code__.co_name for one in wrappers)

@@ -77,6 +77,8 @@ class LocalCalls:
     def _stays(self, value: Any) -> bool:
         if isinstance(value, numpy.ndarray) and not value.flags.writeable:
             return True
+        if self._pickled is not None and self._pickled.state.is_linked(value):
+            return True
         is_variable = id(value) in self._found.code.marks
         return (is_variable and not self._isolates) or bool(
             self._found.users_modules.home_of(value)

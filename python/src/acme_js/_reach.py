@@ -39,6 +39,8 @@ class Reach:
         self._scopes = {id(vars(sys.modules[name])): name for name in modules.files}
         self.variables: dict[Variable, Any] = {}
         self.functions: list[types.FunctionType] = []
+        #: The names in those functions, and also those from which imports compute the variables.
+        self.names_in_functions: set[str] = set()
         self.names: set[str] = set()
         self.modules: set[str] = set()
         #: The modules that code uses as values, and those whose globals it enumerates.
@@ -144,6 +146,7 @@ class Reach:
     def _add_code(self, code: types.CodeType, package: str | None) -> _CodeUses:
         uses = _uses_of(code)
         self.names |= uses.names
+        self.names_in_functions |= uses.names
         for relative in uses.imports:
             with contextlib.suppress(ImportError, ValueError):
                 self._add_import(importlib.util.resolve_name(relative, package))

@@ -18,6 +18,7 @@ _MUTATORS = {"append", "appendleft", "extend", "insert", "add", "update", "setde
 _MUTATORS |= {"pop", "popleft", "popitem", "remove", "discard", "sort", "reverse", "move_to_end"}
 _READERS = {"get", "items", "keys", "values", "copy", "index", "count", "print", "display", "len"}
 _READERS |= {"sum", "min", "max", "sorted", "list", "dict", "zip", "enumerate", "str", "repr"}
+_READERS |= {"reload", "getattr", "hasattr", "isinstance"}
 #: Calls that assign the attribute that a text names, including those of ``mock`` and pytest.
 _SETTERS = {"setattr", "__setattr__", "delattr", "patch", "object"}
 _SCOPES = {"vars", "globals", "__dict__"}

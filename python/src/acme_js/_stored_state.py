@@ -38,7 +38,7 @@ class StoredState:
     def __init__(self, found: Fingerprints, function: Any, initializer: Any) -> None:
         self._found, self._modules = found, found.users_modules
         self.changes: list[Change] = []
-        self._links: list[Change] = []
+        self._links: dict[int, list[Change]] = {}
         self._parts: dict[str, str] = {}
         roots = [*found.definitions.values(), *found.imported.values()]
         self._reach = Reach(self._modules, roots if self._modules.files else ())
@@ -58,7 +58,8 @@ class StoredState:
             self._add_derived()
             self._add_aliases()
         self._parts = self._count()
-        self._links = list(self._shared_objects())
+        for link in self._shared_objects():
+            self._links.setdefault(id(link.value), []).append(link)
 
     def added_to(self, parts: dict[str, str]) -> dict[str, str]:
         return {**parts, **{k: parts.get(k, "") + one for k, one in self._parts.items()}}
@@ -70,7 +71,10 @@ class StoredState:
 
     def links(self) -> list[Any]:
         """What each call does first, so that it shares objects with modules as the program does."""
-        return _steps(self._links)
+        return _steps([one for links in self._links.values() for one in links])
+
+    def is_linked(self, value: Any) -> bool:
+        return id(value) in self._links
 
     def refuse_edited_code(self) -> None:
         """Raises for an edit that the calls cannot undo. Most functions get their former code."""
@@ -114,6 +118,8 @@ class StoredState:
             if is_sole and place.name in file.constants:
                 known[place] = self._snapshots.of(place, file.constants[place.name])
             elif _is_of_main(value) or (is_new and self._is_assigned_later(place.name)):
+                known[place] = None
+            elif is_sole and origin_of(self._modules, place.module, place.name):
                 known[place] = None
             elif place.module in edited or self._may_be_stored(place, value):
                 doubtful.append(place)
@@ -161,6 +167,9 @@ class StoredState:
         is_whole = self._snapshots.members(place, value) is None
         if self._authors.is_left_to_workers(place, value, is_whole):
             return False
+        # A library may fill a module that it is given.
+        if place.module.rpartition(".")[2] in self._authors.program.passed:
+            return True
         places = self._snapshots.places(place, value)
         return any(self._authors.may_be_stored(*one) for one in places if not one[0].is_item)
 

@@ -138,6 +138,13 @@ CASES = {
         },
         LAB + "lab.put(N)",
     ),
+    "closure_under_other_names": (
+        {
+            "lab.py": "def make():\n    k = 1\n    def a(v):\n        nonlocal k\n        k = v\n"
+            "    return a, lambda: k\nput, get = make()\ndef fit(x): return get() * x"
+        },
+        LAB + "lab.put(N)",
+    ),
     "first_use_chooses": (
         {
             "lab.py": "_k = None\ndef get(k=1):\n    global _k\n    if _k is None:\n"

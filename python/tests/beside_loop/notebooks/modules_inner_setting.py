@@ -1,4 +1,4 @@
-"""The map warns of a setting that was assigned in a module which calls use indirectly."""
+"""A setting is assigned in a module which calls use indirectly."""
 
 import importlib
 from pathlib import Path
@@ -14,8 +14,7 @@ import limits  # noqa: E402
 
 limits.HIGH = 20
 work = cleaning.clip
-inputs = [-5, 5]
-expected_warning = "HIGH"
+inputs = [-5, 15]
 # %% use
 work(1)
 # %% change

@@ -1,9 +1,9 @@
-"""The map warns of a module that was edited after its import."""
+"""Calls run a module as it was imported, although it has been edited since."""
 
 import importlib
 from pathlib import Path
 
-# %% first kernel
+# %%
 Path("amplifier.py").write_text("def boost(x):\n    return x + x\n")
 # %%
 import amplifier  # noqa: E402
@@ -14,9 +14,8 @@ def work(x):
 
 
 inputs = [1, 2]
-expected_warning = "amplifier"
-# %% first kernel
-Path("amplifier.py").write_text("def boost(x):\n    return sum([x, x])\n")
+# %%
+Path("amplifier.py").write_text("def boost(x):\n    return sum([x, x, x])\n")
 # %% use
 work(1)
 # %% change
