@@ -99,7 +99,7 @@ class Authors:
             # The members of an object are told apart by their own names.
             return (is_whole or isinstance(value, dict)) and not program.may_change(name)
         is_named = name in program.named or program.is_dynamic or len(place.steps) > 1
-        return name in self.calls.passed and not is_named and not is_constant(value)
+        return self.calls.may_change(name) and not is_named and not is_constant(value)
 
 
 def is_constant(value: Any) -> bool:

@@ -38,18 +38,20 @@ class Uses:
     changed: set[str] = dataclasses.field(default_factory=set)
     #: Given to other code or to another name, which may change them.
     passed: set[str] = dataclasses.field(default_factory=set)
+    #: Those whose methods it calls.
+    receivers: set[str] = dataclasses.field(default_factory=set)
     #: The literal keys that it sets in dicts.
     keys: set[str] = dataclasses.field(default_factory=set)
     #: Whether it assigns names that it computes, as with ``setattr``.
     is_dynamic: bool = False
 
     def add(self, other: Uses) -> None:
-        for kind in ("named", "called", "assigned", "changed", "passed", "keys"):
+        for kind in ("named", "called", "assigned", "changed", "passed", "receivers", "keys"):
             getattr(self, kind).update(getattr(other, kind))
         self.is_dynamic |= other.is_dynamic
 
     def may_change(self, name: str) -> bool:
-        return name in self.assigned or name in self.changed or name in self.passed
+        return any(name in x for x in (self.assigned, self.changed, self.passed, self.receivers))
 
 
 @dataclasses.dataclass
@@ -94,7 +96,7 @@ class Source:
                     self.functions.append(_function(child, node, is_main))
         functions = (x for one in self.functions for x in (one.uses, one.settings))
         for uses in (self.top, *functions) if self.aliases else ():
-            for names in (uses.named, uses.called, uses.changed, uses.passed):
+            for names in (uses.named, uses.called, uses.changed, uses.passed, uses.receivers):
                 names.update([self.aliases[one] for one in names & self.aliases.keys()])
 
 
@@ -184,7 +186,8 @@ def _function(node: ast.FunctionDef | ast.AsyncFunctionDef, owner: ast.AST, main
     tested = _tested(nodes)
     lines = [one for one in nodes if _is_setting(one, parameters, tested)]
     kept = _uses_of(lines, local, declared)
-    settings = dataclasses.replace(kept, named=uses.named, called=uses.called, passed=set())
+    settings = dataclasses.replace(kept, named=uses.named, called=uses.called)
+    settings.passed, settings.receivers = set(), set()
     return Function(names, uses, settings, is_cached)
 
 
@@ -273,7 +276,7 @@ def _note_call(node: ast.Call, uses: Uses, local: set[str]) -> None:
         uses.is_dynamic |= texts[:1] == ["run"]
     uses.is_dynamic |= name == "exec" or any(one.arg == "namespace" for one in node.keywords)
     if name not in _READERS:
-        uses.passed.update(owners[:1])
+        uses.receivers.update(owners[:1])
         for argument in (*node.args, *(one.value for one in node.keywords if one.arg)):
             if isinstance(argument, (ast.Name, ast.Attribute)):
                 uses.passed.update(_chain(argument, local)[:1])
