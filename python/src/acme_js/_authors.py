@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import ast
+import builtins
+import collections
 import datetime
 import dis
 import functools
@@ -19,13 +21,18 @@ from acme_js._module_files import ModuleFile, process_start
 from acme_js._modules import UsersModules
 from acme_js._programs import definitions, generators
 from acme_js._programs import program as load_program
-from acme_js._reach import Reach, imported_by
+from acme_js._reach import Reach, Variable, imported_by
 from acme_js._snapshots import Place
 from acme_js._source_uses import Function, Source, Uses, followed, parse
 
 #: How many parsed cells are cached.
 CELLS_MAX = 10_000
+#: Through how many functions an assignment still counts as plainly the program's.
+CALL_DEPTH_MAX = 4
+#: If more functions have one name, that name alone does not tell which one is called.
+NAMESAKES_MAX = 2
 
+_COMMON = {*dir(dict), *dir(list), *dir(set), *dir(str), *dir(builtins)}
 #: Objects of these modules have no state that could affect a result.
 _CONSTANTS = ("pathlib", "datetime", "decimal", "fractions", "logging", "_thread")
 
@@ -58,28 +65,82 @@ class Authors:
         repeated = _with_their_imports(imports, sources)
         #: What the imports do that workers repeat.
         self.imports = followed([sources[name].top for name in repeated], self.functions)
-        start = [one.top for one in cells]
-        start += [one.top for name, one in sources.items() if name not in repeated]
         # A program whose text is unknown may have done anything.
-        start.append(Uses(named=_running_functions(), is_dynamic=not texts))
-        self.program = followed(start, self.functions, self._part_of_program)
+        start = [*(x.top for x in cells), Uses(named=_running_functions(), is_dynamic=not texts)]
+        self._names = collections.Counter(x for one in self.functions for x in one.names)
+        self._modules = {id(x): name for name, one in sources.items() for x in one.functions}
+        #: The modules that the program imports or is running, and the variables of each class.
+        self._near = {name for one in cells for name in one.imported}
+        self._near.update(str(x.f_globals.get("__name__")).rpartition(".")[2] for x in _frames())
+        self._instances = _instances(reach.variables)
+        others = [one.top for name, one in sources.items() if name not in repeated]
+        #: What the program plainly does. In a large package, names soon lead to all of its code.
+        self.program = followed(start, self.functions, self._part_of_program, CALL_DEPTH_MAX)
+        self.program.assigned.update(name for one in others for name in one.assigned)
+        #: What it may do, which is a reason to compare values and no more.
+        self._possible = followed([*start, *others], self.functions, self._run_by_program)
 
-    def _part_of_program(self, function: Function, program: Uses) -> Uses | None:
+    def _run_by_program(self, function: Function, program: Uses) -> Uses | None:
         if function.names.isdisjoint(self._of_calls):
             return function.uses
         is_called = self._root not in function.names and function.names & program.called
-        return function.settings if is_called else None
+        return function.uses if is_called else None
+
+    def _part_of_program(self, function: Function, program: Uses) -> Uses | None:
+        uses = self._run_by_program(function, program)
+        if uses is None or not self._is_meant(function, program):
+            return None
+        self._near.add(self._modules.get(id(function), "").rpartition(".")[2])
+        return function.settings if function.names & self._of_calls else uses
+
+    def _is_meant(self, function: Function, program: Uses) -> bool:
+        """A name such as ``update`` means a function only if the program has its owner at hand."""
+        module = self._modules.get(id(function))
+        is_rare = all(self._names[x] <= NAMESAKES_MAX and x not in _COMMON for x in function.names)
+        if is_rare or module is None:
+            return True
+        if function.owner is None:
+            name = module.rpartition(".")[2]
+            return name in self._near or name in program.named
+        return not program.named.isdisjoint({function.owner, *self._instances[function.owner]})
+
+    def readers_of(self, names: set[str]) -> set[str]:
+        """The functions that use one of these names, also through others."""
+        named, called = self._users
+        readers = new = {one for name in names for one in named[name]}
+        for _ in range(CALL_DEPTH_MAX - 1):
+            new = {one for name in new for one in called[name]} - readers
+            readers = readers | new
+        return readers
+
+    @functools.cached_property
+    def _users(self) -> tuple[dict[str, set[str]], dict[str, set[str]]]:
+        """The functions that have each name, and those that call it."""
+        named, called = collections.defaultdict(set), collections.defaultdict(set)
+        for function in self.functions:
+            for name in function.uses.named:
+                named[name].update(function.names)
+            for name in function.uses.called - _COMMON:
+                called[name].update(function.names)
+        return named, called
+
+    def is_named_by_program(self, place: Place) -> bool:
+        program = self.program
+        names = {key for _, key in place.steps}
+        return program.is_dynamic or bool(names & (program.named | program.assigned))
 
     def may_be_stored(self, place: Place, value: Any) -> bool:
         """Whether the program may have assigned or changed this very value."""
-        program, name = self.program, place.name
-        if name in program.assigned or program.is_dynamic:
+        program, name = self._possible, place.name
+        if name in program.assigned or self.program.is_dynamic:
             return True
         if place.is_cell and not self.is_left_to_workers(place, value, True):
             # The program calls a closure by another name than its own.
             return any(name in x.uses.assigned or name in x.uses.changed for x in self.functions)
         if issubclass(type(value), definitions.DEFINITIONS):
-            return name in program.changed and not isinstance(value, types.ModuleType)
+            # A function's own methods store in it, as `register` of `singledispatch` does.
+            is_used = name in program.receivers and not isinstance(value, type)
+            return (is_used or name in program.changed) and not isinstance(value, types.ModuleType)
         return not is_constant(value) and (name in program.named or name in program.changed)
 
     def is_left_to_workers(self, place: Place, value: Any, is_whole: bool) -> bool:
@@ -107,6 +168,15 @@ def is_constant(value: Any) -> bool:
     if type(value) in (tuple, frozenset):
         return all(map(is_constant, value))
     return type(value) in definitions.PLAIN or type(value).__module__.startswith(_CONSTANTS)
+
+
+def _instances(variables: dict[Variable, Any]) -> dict[str, set[str]]:
+    """The names of the variables that hold an instance or a subclass, by the class's name."""
+    found = collections.defaultdict(set)
+    for (_, name), value in variables.items():
+        for kind in (value if isinstance(value, type) else type(value)).__mro__:
+            found[kind.__name__].add(name)
+    return found
 
 
 def _is_time_of_process(value: Any) -> bool:

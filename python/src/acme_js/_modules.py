@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import os
 import sys
 import types
+from importlib.machinery import ModuleSpec
 from typing import Any
 
 from acme_js._module_files import ModuleFile
@@ -45,6 +47,19 @@ class UsersModules:
     def are_outdated(self) -> bool:
         """Whether more of the user's modules are loaded now, as after a ``lazy import`` is used."""
         return len(sys.modules) != self._loaded_count and UsersModules().files != self.files
+
+    def find_unloaded(self, name: str) -> ModuleSpec | None:
+        """Finds a source file of the user's by its module's name, without importing its package."""
+        search = self._search
+        with contextlib.suppress(Exception):
+            *_, spec = search.specs(name)
+            return spec if search.file_of(spec) and spec.name == name else None
+        return None
+
+    @functools.cached_property
+    def _search(self) -> Any:
+        stored = program("modules").StoredModules({}, {})
+        return program("imports").Search(stored, self._places, sys.path)
 
     def search_imports(self, names: list[str]) -> dict[str, Any] | None:
         """Runs the import search of ``check.py`` in this process, starting from these modules.

@@ -10,7 +10,6 @@ import functools
 import gc
 import importlib.util
 import itertools
-import os
 import sys
 import types
 from collections.abc import Iterable, Iterator
@@ -155,28 +154,18 @@ class Reach:
         return uses
 
     def _add_import(self, name: str) -> None:
-        for prefix in itertools.accumulate(name.split("."), "{}.{}".format):
-            if prefix in self._users.files:
-                self._pending.append(sys.modules[prefix])
-            elif prefix not in sys.modules:
-                parent = sys.modules.get(prefix.rpartition(".")[0])
-                if parent is None or hasattr(parent, "__path__"):
-                    self._add_unloaded(name)
-                return
-            elif getattr(sys.modules[prefix], "__file__", None) is not None:
-                return
-
-    def _add_unloaded(self, name: str) -> None:
-        """A module that only the calls import may use any loaded one that its text names."""
         if name in self._searched:
             return
         self._searched.add(name)
-        loaded = {os.path.abspath(path): key for key, path in self._users.files.items()}
-        for path, _ in (self._users.search_imports([name]) or {}).get("modules", ()):
-            if path in loaded:
-                self._pending.append(sys.modules[loaded[path]])
-            elif (code := ModuleFile.read(path).code) is not None:
-                self.names |= _uses_of(code).names
+        package = name.rpartition(".")[0]
+        if package:
+            self._add_import(package)
+        if name in self._users.files:
+            self._pending.append(sys.modules[name])
+        elif name not in sys.modules and (spec := self._users.find_unloaded(name)):
+            # A module that only the calls import may use any loaded one that its text names.
+            if (code := ModuleFile.read(str(spec.origin)).code) is not None:
+                self._add_code(code, spec.parent)
 
 
 def origin_of(modules: UsersModules, module: str, name: str) -> Variable | None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import ast
 import contextlib
 import dataclasses
+import sys
 import warnings
 from collections.abc import Callable, Iterable, Iterator
 
@@ -62,6 +63,8 @@ class Function:
     #: Those uses without what looks like filling a cache or counting.
     settings: Uses
     is_cached_property: bool
+    #: The name of its class, if it is a method.
+    owner: str | None
 
 
 @dataclasses.dataclass
@@ -87,10 +90,15 @@ class Source:
         self.volatile: set[str] = set()
         #: The original name of each ``from … import … as …``.
         self.aliases: dict[str, str] = {}
+        #: The parts of the dotted names that it imports.
+        self.imported: set[str] = set()
         for node in ast.walk(tree):
             self.volatile.update(_volatile_names(node))
             if isinstance(node, ast.ImportFrom):
                 self.aliases.update({one.asname: one.name for one in node.names if one.asname})
+                self.imported.update((node.module or "").split("."))
+            elif isinstance(node, ast.alias):
+                self.imported.update(node.name.split("."))
             for child in ast.iter_child_nodes(node):
                 if isinstance(child, _FUNCTIONS):
                     self.functions.append(_function(child, node, is_main))
@@ -112,22 +120,26 @@ def followed(
     start: Iterable[Uses],
     functions: list[Function],
     choose: Callable[[Function, Uses], Uses | None] = lambda function, _: function.uses,
+    depth: int = sys.maxsize,
 ) -> Uses:
     """Adds up some code and what ``choose`` takes of each function that it names, and so on."""
     whole = Uses()
     for uses in start:
         whole.add(uses)
-    while True:
-        left = []
+    for _ in range(depth):
+        left, added = [], []
         for function in functions:
             is_named = not function.names.isdisjoint(whole.named)
             if is_named and (chosen := choose(function, whole)) is not None:
-                whole.add(chosen)
+                added.append(chosen)
             else:
                 left.append(function)
-        if len(left) == len(functions):
-            return whole
+        if not added:
+            break
+        for uses in added:
+            whole.add(uses)
         functions = left
+    return whole
 
 
 def _statements(body: Iterable[ast.AST], prefix: str) -> Iterator[Statement]:
@@ -178,17 +190,18 @@ def _function(node: ast.FunctionDef | ast.AsyncFunctionDef, owner: ast.AST, main
         own = (one for one in nodes if isinstance(one, ast.Attribute))
         uses.assigned -= {one.attr for one in own if getattr(one.value, "id", "") == "self"}
     is_cached = any("cached_property" in _chain(one) for one in node.decorator_list)
-    is_special = isinstance(owner, ast.ClassDef) and node.name.startswith("__")
-    names = {node.name, getattr(owner, "name", "")} if is_special else {node.name}
+    kind = owner.name if isinstance(owner, ast.ClassDef) else None
+    names = {node.name, kind} if kind and node.name.startswith("__") else {node.name}
     if not any(isinstance(one, (ast.Return, ast.Yield)) and one.value for one in nodes):
-        return Function(names, uses, uses, is_cached)
+        return Function(names, uses, uses, is_cached, kind)
     parameters -= {"self", "cls"}
     tested = _tested(nodes)
     lines = [one for one in nodes if _is_setting(one, parameters, tested)]
     kept = _uses_of(lines, local, declared)
-    settings = dataclasses.replace(kept, named=uses.named, called=uses.called)
-    settings.passed, settings.receivers = set(), set()
-    return Function(names, uses, settings, is_cached)
+    # A call whose value is dropped is made for what it stores.
+    steps = _uses_of(one for one in nodes if isinstance(one, ast.Expr)).called
+    settings = dataclasses.replace(kept, named=steps, called=steps, passed=set(), receivers=set())
+    return Function(names, uses, settings, is_cached, kind)
 
 
 def _tested(nodes: list[ast.AST]) -> set[str]:

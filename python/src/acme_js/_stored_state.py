@@ -22,7 +22,6 @@ from acme_js._module_files import ModuleFile
 from acme_js._programs import definitions, generators, pickler
 from acme_js._reach import Reach, origin_of
 from acme_js._snapshots import UNSENDABLE, Place, Snapshot, Snapshots, module_state
-from acme_js._source_uses import Statement, followed
 
 
 class Change(NamedTuple):
@@ -53,7 +52,7 @@ class StoredState:
         self._variables = {Place.of(*k): x for k, x in sorted(self._reach.variables.items())}
         for place, before in self._as_imported().items():
             self.changes += self._differences(place, self._variables[place], before)
-        self.changes = [one for one in self.changes if not self._is_initialized(one)]
+        self.changes = [one for one in self.changes if not self._is_made_by_workers(one)]
         if self.changes:
             self._add_derived()
             self._add_aliases()
@@ -205,13 +204,14 @@ class StoredState:
             is_replaced = is_assigned and bool(inner) and not _is_home(place, value)
             yield from [whole] if is_reordered or is_replaced else inner
 
-    def _is_initialized(self, change: Change) -> bool:
-        """Whether the initializer sets it anyway, or is the user's way to make it on workers."""
+    def _is_made_by_workers(self, change: Change) -> bool:
+        """Whether the initializer sets it, or it is a resource that the program has not made."""
         names = [key for kind, key in change.place.steps if kind != module_state.ITEM]
         if not self._initialized.isdisjoint(names):
             return True
         is_reached = (change.place.module, names[0]) in self._initializer.variables
-        return is_reached and not self._is_sendable(change.value)
+        is_programs = not is_reached and self._authors.is_named_by_program(change.place)
+        return not is_programs and not self._is_sendable(change.value)
 
     def _add_derived(self) -> None:
         """Adds what an import has computed from a stored value, as ``from config import K`` does.
@@ -220,26 +220,26 @@ class StoredState:
         """
         stored = {(one.place.module, one.place.steps[0][1]) for one in self.changes}
         derived: set[tuple[str, str]] = set()
-        for module in self._modules.files:
+        reached = {module for module, _ in self._reach.variables}
+        for module in filter(reached.__contains__, self._modules.files):
             # Nothing was stored in a module before its own import.
             names = {name for other, name in stored if other != module} | {x for _, x in derived}
+            readers = self._authors.readers_of(names)
             for statement in self._file(module).source.statements if names else ():
-                targets = [*statement.binds, *sorted(statement.uses.changed)]
+                uses = statement.uses
+                targets = [*statement.binds, *sorted(uses.changed)]
                 if "*" in targets:
                     targets = sorted(names)
                 targets = [x for x in targets if (module, x.split(".")[0]) in self._reach.variables]
                 if isinstance(statement.node, ast.ImportFrom):
                     origins = {x: origin_of(self._modules, module, x) for x in targets}
                     targets = [x for x in targets if origins[x] in stored | derived]
-                elif not targets or names.isdisjoint(self._names_used_by(statement)):
+                elif names.isdisjoint(uses.named) and readers.isdisjoint(uses.called):
                     continue
                 for target in targets:
                     if self._add_computed(Place.of(module, target), statement.node):
                         derived.add((module, target))
                         names.add(target.rpartition(".")[2])
-
-    def _names_used_by(self, statement: Statement) -> set[str]:
-        return followed([statement.uses], self._authors.functions).named
 
     def _add_computed(self, place: Place, node: ast.AST) -> bool:
         """Returns whether the place holds data, from which further values may be derived."""
@@ -258,7 +258,7 @@ class StoredState:
                 return False
         change = Change(module_state.assign, place, value)
         is_left = self._authors.is_left_to_workers(place, value, True)
-        if not is_left and not self._is_initialized(change) and self._is_sendable(value):
+        if not is_left and not self._is_made_by_workers(change) and self._is_sendable(value):
             self.changes = [one for one in self.changes if not _is_inside(one.place, place)]
             self.changes.append(change)
         return True
