@@ -55,6 +55,10 @@ def _changed(path: str) -> float | None:
 
 
 def _ask(modules: UsersModules, imports: list[str], places: list[Place]) -> Imported:
+    # Importing a module that is starting this map would start it again.
+    involved = {*imports, *(one.module for one in places)}
+    if any(getattr(sys.modules[one].__spec__, "_initializing", False) for one in involved):
+        return {}
     pinned = {name: os.path.abspath(path) for name, path in modules.pinned.items()}
     with tempfile.NamedTemporaryFile() as file:
         request = pickle.dumps((pinned, imports, list(modules.files), places, file.name))
