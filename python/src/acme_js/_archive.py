@@ -43,10 +43,9 @@ class Archive:
     """Writes a map's archive. Only large buffers, not pickles, are reused from earlier maps."""
 
     def __init__(
-        self, found: Fingerprints, folder: str, syncs: bool, generators: list[Any]
+        self, found: Fingerprints, folder: str, syncs: bool, surroundings: Surroundings
     ) -> None:
-        self.found = found
-        self._generators = generators
+        self.found, self._surroundings = found, surroundings
         #: The ids of the fingerprinted definitions, which belong in a call's ``__main__``.
         self.fingerprinted = set(found.definitions)
         self.stand_ins: dict[int, Any] = {}
@@ -63,11 +62,12 @@ class Archive:
         code: tuple[Callable[..., Any], tuple[Any, Any]],
         calls: Calls,
         references: dict[str, list[str]],
-        surroundings: Surroundings,
+        generators: list[Any],
     ) -> list[str]:
         """Returns the files written. ``code`` is ``(function, (initializer, initargs))``."""
         function, initializer = code
-        settings = surroundings.settings
+        surroundings = self._surroundings
+        state, settings = surroundings.state, surroundings.settings
         columns = {k: one for k, one in calls.columns.items() if k in references}
         own = {k: one.values for k, one in columns.items() if not one.is_shared}
         arguments = {k: one.values[0] for k, one in columns.items() if one.is_shared}
@@ -81,13 +81,14 @@ class Archive:
             zipfile.ZipFile(file, "w") as zipped,
         ):
             self._zipped = zipped
-            process = _Layer(self, (*initializer, *surroundings.set_up.steps))
+            start = (*initializer, *surroundings.set_up.steps)
+            process = _Layer(self, _after(state.steps(), start))
             # Subclasses come first, so that they are made in the order of their definitions.
             whole = {"subclasses": surroundings.subclasses, "function": function}
             whole.update(arguments=arguments, classes=classes, in_texts=surroundings.functions)
             # Listed here, a generator is found by workers however deep it is in an argument.
-            lists = {"generators": self._generators, "order": list(columns)}
-            shared = _Layer(self, {**whole, **lists}, [process])
+            lists = {"generators": generators, "order": list(columns)}
+            shared = _Layer(self, _after(state.links(), {**whole, **lists}), [process])
             self._add("process", self._data_of(process))
             self._add("shared", self._data_of(shared))
             self._add_values(own, references, [process, shared])
@@ -179,7 +180,8 @@ class Archive:
         path = os.path.join(self._folder, name)
         temporary = f"{path}.{uuid.uuid4().hex}.tmp"
         try:
-            with open(temporary, "wb") as file:
+            mode = 0o600 if self._surroundings.may_hold_keys() else 0o666
+            with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as file:
                 yield file
                 file.flush()
                 if self._syncs:
@@ -266,6 +268,11 @@ class _Layer(pickler.Pickler):
             state = value.__reduce_ex__(5)[2]
             return getattr, home, state, None, None, pickler.helper("set_state")
         return _reducers.reduce(value) or super().reducer_override(value)
+
+
+def _after(steps: list[Any], value: Any) -> Any:
+    """Pickles as the value, with the steps carried out before it is read."""
+    return Call(operator.getitem, (steps, value), 1) if steps else value
 
 
 def _cells(filenames: list[str]) -> dict[str, str]:

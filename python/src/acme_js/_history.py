@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from acme_js._programs import definitions, program
-from acme_js._script import text_of
+from acme_js._script import program_texts, text_of
 from acme_js._statements import (
     Condition,
     Statement,
@@ -97,7 +97,7 @@ class History:
         main = vars(sys.modules["__main__"])
         frames = [one for one in _stack() if is_users_scope(one.f_globals)]
         running = [x.f_lineno for x in frames if x.f_globals is main and x.f_locals is main]
-        cells = main.get("_ih") or [text_of(main.get("__file__", ""))] * is_users_scope(main)
+        cells = program_texts() if is_users_scope(main) else []
         failed = _failed_lines()
         for self._cell, cell in enumerate(cells):
             source = without_magic(cell)
@@ -176,7 +176,7 @@ def is_users_scope(scope: dict[str, Any]) -> bool:
     return is_code and not is_ours and not definitions.is_installed(scope)
 
 
-def _lazily_exported(package: types.ModuleType, name: str) -> Any:
+def _lazily_exported(package: Any, name: str) -> Any:
     """Finds a function that a package exports by ``__getattr__``, without importing anything."""
     prefix, members_of = f"{package.__name__}.", program("versions").members_of
     modules = (one for key, one in sys.modules.copy().items() if key.startswith(prefix))

@@ -11,10 +11,11 @@ from collections.abc import Iterator
 
 from acme_js._fingerprint import Fingerprints
 from acme_js._programs import definitions, program
-from acme_js._statements import SOURCES_MAX, parsed
+from acme_js._source_uses import parse
+from acme_js._statements import SOURCES_MAX
 
 
-class Reach:
+class LibraryReach:
     """Holds the full names of the user's modules, and the top-level names of other packages."""
 
     def __init__(self, found: Fingerprints) -> None:
@@ -67,7 +68,7 @@ def _referred_to_by(module: str) -> Iterator[str]:
 @functools.lru_cache(SOURCES_MAX)
 def _imports_in(source: str) -> list[str]:
     """Includes the imports inside of functions, which leave no variable."""
-    return [name for node in ast.walk(ast.Module(parsed(source), [])) for name in imported_by(node)]
+    return [name for node in ast.walk(parse(source)) for name in imported_by(node)]
 
 
 def imported_by(node: ast.AST) -> list[str]:

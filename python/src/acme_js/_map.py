@@ -289,6 +289,8 @@ class ParallelMap:
             pickled = PickledMap(self.func, self._name, calls, _initializer(given))
             if pickled.found.users_modules.are_outdated():
                 pickled = PickledMap(self.func, self._name, calls, _initializer(given))
+            if not is_here:
+                pickled.surroundings.refuse_differences()
             if self._splits_generators:
                 pickled.split_generators(earlier)
             # A folder that does not exist yet holds no run of an earlier release.
@@ -319,8 +321,6 @@ class ParallelMap:
             connection = ending.enter_context(_connected(op, options))
             display = ending.enter_context(self._new_display(shows_progress))
             pickled = self._pickled(calls, given, connection)
-            if refusals := pickled.surroundings.refusals:
-                raise TypeError("; ".join(refusals))
             for text in pickled.warnings:
                 warn(text)
             if op == "plan":
@@ -413,8 +413,6 @@ class ParallelMap:
                 pickled = self._pickled(calls, options, connection, is_here=True)
                 request["map"] = pickled.request
             variables = connection.ask(request, Display())
-        for text in pickled.module_warnings if pickled else ():
-            warn(text)
         positions = _chosen(variables, options.get("redo")) if position is None else [position]
         initializer, args = _initializer(options)
         if initializer is not None:

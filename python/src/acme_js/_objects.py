@@ -8,7 +8,6 @@ from typing import Any
 
 from acme_js._archive import Archive
 from acme_js._arguments import Calls
-from acme_js._differences import module_differences
 from acme_js._fingerprint import Fingerprints
 from acme_js._generators import Children, SharedGenerators, key_of_call
 from acme_js._labels import describe_arguments
@@ -33,9 +32,7 @@ class PickledMap:
         self.generators: SharedGenerators | None = None
         #: The warnings to show before the first call.
         self.warnings: list[str] = []
-        self.surroundings = Surroundings(found, initializer[0])
-        self.module_warnings = list(module_differences(found, initializer[0]))
-        self.warnings += self.module_warnings
+        self.surroundings = Surroundings(found, function, initializer[0])
         self.warnings += [
             f"{name} uses the variable {variable} ({size / 1e6:.0f} MB), which is stored with the "
             "run and read by every worker; if calls need only a part, pass that"
@@ -72,7 +69,7 @@ class PickledMap:
 
     def _parts(self) -> dict[str, str]:
         settings = self._map.setting_parts(self.surroundings.settings)
-        return {**self._map.code_parts, **self.surroundings.parts, **settings}
+        return self.surroundings.added_to({**self._map.code_parts, **settings})
 
     def split_generators(self, earlier: Children | None) -> None:
         """Gives each call its own stream of the generators that it shares with others."""
@@ -99,16 +96,15 @@ class PickledMap:
             self._pickled["extended"] = self.found.extended
         if "parts" in migration.former:
             # Earlier releases computed without these, so they are a change.
-            migration.former["parts"].update(self.surroundings.parts)
+            migration.former["parts"] = self.surroundings.added_to(migration.former["parts"])
         self.request["former"] = migration.former
         self.warnings += migration.warnings
 
     def write(self, folder: str, syncs: bool) -> None:
         function, _, calls, initializer = self._map.definition
         shared = [*self.generators.split, *self.generators.watched] if self.generators else []
-        archive = Archive(self.found, folder, syncs, shared)
-        code = function, initializer
-        files = archive.write(code, calls, self._map.references, self.surroundings)
+        archive = Archive(self.found, folder, syncs, self.surroundings)
+        files = archive.write((function, initializer), calls, self._map.references, shared)
         self._pickled.update(folder=folder, files=files)
 
 

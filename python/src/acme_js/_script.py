@@ -12,3 +12,13 @@ _LINES = linecache.getlines(_PATH)
 def text_of(filename: str) -> str:
     """The text of a file or cell. The script's is that from the import of this package."""
     return "".join(_LINES if filename == _PATH else linecache.getlines(filename))
+
+
+def program_texts() -> list[str]:
+    """The cells that the kernel has run, or the text of the script. Empty at a prompt."""
+    scope = vars(sys.modules["__main__"])
+    if cells := scope.get("_ih"):
+        return list(cells)
+    if sys.argv[:1] == ["-c"] and "-c" in sys.orig_argv[:-1]:
+        return [sys.orig_argv[sys.orig_argv.index("-c") + 1]]
+    return list(filter(None, [text_of(scope.get("__file__") or "")]))

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import ast
 import copy
-import functools
 import inspect
 import re
 import sys
@@ -20,7 +19,7 @@ from typing import Any, NamedTuple
 from acme_js import _setters
 from acme_js._fingerprint import Fingerprints, joined
 from acme_js._history import UNKNOWN, Event, History
-from acme_js._library_reach import Reach, imported_by
+from acme_js._library_reach import LibraryReach, imported_by
 from acme_js._programs import definitions, program
 
 #: Classes to which notebooks and other packages add accessors and methods.
@@ -57,10 +56,13 @@ class _Step(NamedTuple):
     counts: bool = True
 
 
+_Maker = Callable[[_Chain, ast.expr, Event], _Step | None]
+
+
 class SetUp:
     """Create it once the map's code and arguments are fingerprinted."""
 
-    def __init__(self, found: Fingerprints, reach: Reach, initializer: Any) -> None:
+    def __init__(self, found: Fingerprints, reach: LibraryReach, initializer: Any) -> None:
         self._found, self._reach = found, reach
         #: The arguments of ``set_up.repeat`` for each step.
         self.steps: list[tuple[Any, ...]] = []
@@ -107,9 +109,9 @@ class SetUp:
                 if name in self._found.users_modules.files and name not in seen:
                     seen.add(name)
                     yield from self._steps_of_import(name, seen)
-            for chain, make in _candidates(event, imports):
+            for chain, expression, make in _candidates(event, imports):
                 if chain.library in self._reach and event.has_run() is not False:
-                    if step := make():
+                    if step := make(chain, expression, event):
                         yield step._replace(imports=tuple(imports), cell=event.cell)
 
     def _steps_of_import(self, name: str, seen: set[str]) -> Iterator[_Step]:
@@ -149,10 +151,12 @@ def _without_repeats(steps: list[_Step]) -> list[_Step]:
     return [step for step in steps if step.cell == last[step.source]]
 
 
-def _candidates(event: Event, imports: dict[str, None]) -> Iterator[tuple[_Chain, Any]]:
+def _candidates(
+    event: Event, imports: dict[str, None]
+) -> Iterator[tuple[_Chain, ast.expr, _Maker]]:
     """Yields the libraries' objects that a statement may change, each with a maker of its step."""
     node = event.node
-    pairs: list[tuple[ast.expr, Callable[..., _Step | None]]]
+    pairs: list[tuple[ast.expr, _Maker]]
     match node:
         case ast.Assign(targets) if not isinstance(targets[0], ast.Name):
             places = [one for target in targets for one in getattr(target, "elts", [target])]
@@ -171,7 +175,7 @@ def _candidates(event: Event, imports: dict[str, None]) -> Iterator[tuple[_Chain
         is_variable = make is _assignment and isinstance(expression, ast.Name)
         chain = None if is_variable else _chain_of(expression, event, imports, ALIASES_MAX)
         if chain is not None and _setters.may_affect_values(chain.dotted_name):
-            yield chain, functools.partial(make, chain, expression, event)
+            yield chain, expression, make
 
 
 def _chain_of(node: ast.expr, event: Event, imports: dict[str, None], left: int) -> _Chain | None:
@@ -300,7 +304,7 @@ def _function_of(step: _Step) -> Any:
     return scope.pop("set_up")
 
 
-def _resolvers(reach: Reach) -> Iterator[_Step]:
+def _resolvers(reach: LibraryReach) -> Iterator[_Step]:
     """A config needs Hydra for ``${hydra:…}``, but unpickling it imports only OmegaConf."""
     if "hydra" in sys.modules and "omegaconf" in reach:
         yield _Step("hydra", "import hydra", "import hydra", {}, counts=False)

@@ -11,7 +11,8 @@ import types
 from typing import Any
 
 from acme_js._programs import definitions
-from acme_js._statements import SOURCES_MAX, parsed
+from acme_js._source_uses import parse
+from acme_js._statements import SOURCES_MAX
 
 #: How deep the calls of a function with a setter's name are searched for writes.
 SETTER_DEPTH = 3
@@ -112,8 +113,7 @@ def _nodes_of(function: types.FunctionType) -> list[ast.AST]:
     except OSError:
         return []
     # The line in front makes the indentation of a method valid.
-    body = parsed(f"if 1:\n{source}" if source[:1].isspace() else source)
-    return list(ast.walk(ast.Module(body, [])))
+    return list(ast.walk(parse(f"if 1:\n{source}" if source[:1].isspace() else source)))
 
 
 def _returns_value(function: types.FunctionType) -> bool:

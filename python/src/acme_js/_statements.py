@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import ast
-import contextlib
 import functools
-import warnings
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
+
+from acme_js._source_uses import parse
 
 #: How many cells, files and functions have their statements cached.
 SOURCES_MAX = 10_000
@@ -30,18 +30,10 @@ class Statement(NamedTuple):
     calls: tuple[ast.Call, ...]
 
 
-def parsed(source: str) -> list[ast.stmt]:
-    """Returns no statements for a cell that is not valid."""
-    with contextlib.suppress(SyntaxError, ValueError), warnings.catch_warnings():
-        warnings.simplefilter("ignore")
-        return ast.parse(source).body
-    return []
-
-
 @functools.lru_cache(SOURCES_MAX)
 def without_magic(cell: str) -> str:
     """The code below ``%%time``, which IPython's history has as a string."""
-    match parsed(cell) if "run_cell_magic" in cell else []:
+    match parse(cell).body if "run_cell_magic" in cell else []:
         case [ast.Expr(ast.Call(ast.Attribute(attr="run_cell_magic"), arguments))]:
             name, *_, code = (getattr(one, "value", "") for one in arguments)
             return str(code) if name in _TRANSPARENT_MAGICS else cell
@@ -54,7 +46,7 @@ def statements_of(source: str, first_line: int = 0, line: int = 0) -> list[State
 
     With ``line``, only those that may have run when execution is there.
     """
-    body = parsed(source)
+    body = parse(source).body
     if first_line:
         functions = (
             node

@@ -7,10 +7,11 @@ from typing import Any
 
 from acme_js import _indirect
 from acme_js._fingerprint import Fingerprints
-from acme_js._library_reach import Reach
+from acme_js._library_reach import LibraryReach
 from acme_js._map_fingerprints import Settings
 from acme_js._programs import program
 from acme_js._set_up import SetUp
+from acme_js._stored_state import StoredState
 from acme_js._upgrades import upgrades
 
 #: How many statements a refusal names.
@@ -22,10 +23,10 @@ _INITIALIZER = "in a function, and pass that function as initializer="
 class Surroundings:
     """Create it once the map's code and arguments are fingerprinted."""
 
-    def __init__(self, found: Fingerprints, initializer: Any) -> None:
+    def __init__(self, found: Fingerprints, function: Any, initializer: Any) -> None:
+        self.state = StoredState(found, function, initializer)
         #: The fingerprints that count as code.
         self.parts: dict[str, str] = {}
-        #: Why calls might give other values than a loop. The map must not start if there is one.
         self.refusals: list[str] = []
         self.functions = _indirect.shadowing_functions(found)
         self.parts.update({k: found.of(k, one).digest for k, one in self.functions.items()})
@@ -36,7 +37,7 @@ class Surroundings:
         if errors := program("warned").deciding_errors(self.warning_filters):
             raised = sorted({repr(one) for one in errors if one[0] == "error"})
             self.parts["the warnings that are errors"] = found.of("", raised).digest
-        reach = Reach(found)
+        reach = LibraryReach(found)
         self.settings = self._read_settings(reach, initializer)
         self.versions = program("versions").loaded()
         self.refusals += [
@@ -57,7 +58,20 @@ class Surroundings:
                 f"that: make the set-up {_INITIALIZER}"
             )
 
-    def _read_settings(self, reach: Reach, initializer: Any) -> Settings:
+    def added_to(self, parts: dict[str, str]) -> dict[str, str]:
+        return self.state.added_to({**parts, **self.parts})
+
+    def refuse_differences(self) -> None:
+        """Raises if calls might give other values than a loop."""
+        self.state.refuse_edited_code()
+        if self.refusals:
+            raise TypeError("; ".join(self.refusals))
+
+    def may_hold_keys(self) -> bool:
+        """Whether calls get values from set-up, or Hydra's command line, which may be secret."""
+        return bool(self.state.changes or self.set_up.steps)
+
+    def _read_settings(self, reach: LibraryReach, initializer: Any) -> Settings:
         settings = {}
         for name, library in program("settings").LIBRARIES.items():
             try:

@@ -10,11 +10,14 @@ import sys
 import time
 from collections.abc import Container, Iterator, Mapping
 
+from acme_js._module_files import process_start
 from acme_js._programs import FOLDER, program
 
 #: How long a new interpreter may take to import a package.
 IMPORT_SECONDS_MAX = 120
 
+#: Without Linux's ``/proc``, only upgrades after the first map are found.
+_START = process_start() if process_start() > 0 else time.time()
 _PRINT_VERSION = """
 import runpy, sys
 folder, name, sys.path[:] = sys.argv[1], sys.argv[2], sys.argv[3:]
@@ -30,7 +33,7 @@ def upgrades(loaded: Mapping[str, str], reach: Container[str]) -> Iterator[str]:
         # A package that was removed fails in the call, with Python's own message.
         with contextlib.suppress(OSError, subprocess.SubprocessError):
             changed = os.stat(path).st_ctime
-            if changed > _start_time() and name in reach:
+            if changed > _START and name in reach:
                 installed = _installed_version(name, changed)
                 if installed not in (version, ""):
                     yield f"{name} {version} is loaded here, but {installed} is installed now"
@@ -44,13 +47,3 @@ def _installed_version(name: str, _changed: float) -> str:
         command, capture_output=True, text=True, timeout=IMPORT_SECONDS_MAX, check=True
     )
     return ended.stdout.splitlines()[-1].strip()
-
-
-@functools.cache
-def _start_time() -> float:
-    """When this process started or, without Linux's ``/proc``, when it made its first map."""
-    with contextlib.suppress(OSError), open("/proc/self/stat") as file:
-        ticks = int(file.read().rpartition(")")[2].split()[19])
-        age = time.clock_gettime(time.CLOCK_BOOTTIME) - ticks / os.sysconf("SC_CLK_TCK")
-        return time.time() - age
-    return time.time()

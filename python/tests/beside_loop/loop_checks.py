@@ -1,10 +1,7 @@
 """The checks of test_loop.py, which run inside the kernel and write failures.json."""
 
-import contextlib
-import io
 import json
 import os
-import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from functools import partial
@@ -31,7 +28,6 @@ class Study:
     columns: list[list[Any]]
     arguments: dict[str, Any] = field(default_factory=dict)
     options: dict[str, Any] = field(default_factory=dict)
-    expected_warning: str = ""
 
     def loop(self) -> list[Outcome]:
         def call(*values: Any) -> Any:
@@ -60,10 +56,7 @@ class Study:
                 yield name, "the change does not alter the loop's results"
 
     def check_results(self, expected: list[Outcome]) -> Failures:
-        with contextlib.redirect_stderr(io.StringIO()) as warned:
-            pmap = self._compute()
-        if not re.search(self.expected_warning, warned.getvalue()):
-            yield "", f"no warning matches {self.expected_warning!r}"
+        pmap = self._compute()
         yield from self._compare(pmap, expected)
 
     def check_unchanged(self) -> Failures:
@@ -146,9 +139,7 @@ def studies_of(cells: dict[str, Any]) -> list[Study]:
             Study("captured", cells["evaluate_captured"], ["(captured)"], [[0]]),
         ]
     inputs = list(cells["inputs"])
-    extras = {
-        key: cells[key] for key in ("arguments", "options", "expected_warning") if key in cells
-    }
+    extras = {key: cells[key] for key in ("arguments", "options") if key in cells}
     return [Study("out", cells["work"], [""] * len(inputs), [inputs], **extras)]
 
 

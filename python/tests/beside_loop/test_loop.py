@@ -12,8 +12,8 @@ Failures are reported with the name of their check:
     changed     After a change the map refuses, and an update gives the new loop's results.
     unsound     The case is at fault: its loop fails, varies, or is not affected by the change.
 
-A notebook defines ``work`` and ``inputs``. It may define ``arguments`` (keywords of every call),
-``options`` (of ``compute``) and ``expected_warning`` (a pattern). A family defines ``objects``
+A notebook defines ``work`` and ``inputs``. It may define ``arguments`` (keywords of every call)
+and ``options`` (of ``compute``). A family defines ``objects``
 (by name) and ``evaluate``. The title after a cell's ``# %%`` says when it runs:
 
     (none)          In both kernels, before the map.

@@ -43,7 +43,7 @@ class WithLibrary(InNotebook):
     def surroundings(self, initializer=None):
         found = Fingerprints()
         found.parts({"f": self.main.f})
-        return Surroundings(found, initializer)
+        return Surroundings(found, self.main.f, initializer)
 
     def labels(self):
         return [step[0] for step in self.surroundings().set_up.steps]

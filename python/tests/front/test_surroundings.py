@@ -11,7 +11,6 @@ import sys
 import threading
 import types
 import unittest
-import warnings
 
 import cloudpickle
 import numpy as np
@@ -27,13 +26,6 @@ def write(path, text):
     pathlib.Path(path).parent.mkdir(exist_ok=True)
     pathlib.Path(path).write_text(text)
     importlib.invalidate_caches()
-
-
-def warnings_of(action):
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
-        action()
-    return "\n".join(str(one.message) for one in caught if one.category is UserWarning)
 
 
 class InNotebook(unittest.TestCase):
@@ -77,10 +69,10 @@ class Modules(InNotebook):
         stored = {one.read_text() for one in pathlib.Path("out/.acme/.sources").iterdir()}
         self.assertLessEqual({"K = 2", "K = 3"}, stored)
         write("lab/other.py", "K = 30")
-        self.assertRegex(warnings_of(self.map(["used"]).compute), "^lab/other.py was edited")
+        self.cell("from importlib import reload", "reload(lab.other)")
+        self.assertEqual(self.results(["used"]), [2])
         write("lab/used.py", "K = 20")
-        self.cell("from importlib import reload", "reload(lab.used), reload(lab.other)")
-        self.assertEqual(warnings_of(self.map(["used"]).plan), "")
+        self.cell("reload(lab.used)")
         self.assertRaisesRegex(AcmeError, "lab/used.py changed", self.results, ["used"])
 
     def test_a_module_from_another_file_is_a_change(self):
@@ -94,19 +86,6 @@ class Modules(InNotebook):
             sys.modules["config"] = importlib.util.module_from_spec(spec)
             spec.loader.exec_module(sys.modules["config"])
             self.assertEqual(self.results(update=True), [factor])
-
-    def test_changed_settings_are_named_and_caches_are_not(self):
-        lines = ["import os", "A, SEEN = 0, 0", "RATE = 2 * 3", "P = {'a': 1}", "CACHE = {}"]
-        lines += ["HOME = os.getcwd()", "LEVEL = 1", "class Net:\n    depth = 2"]
-        lines += ["def load(x):\n    CACHE[x] = P['a']"]
-        lines += ["def set_level(level):\n    global LEVEL\n    LEVEL = level"]
-        lines += ["def deepen(other):\n    other.depth = 9"]
-        write("config.py", "\n".join(lines))
-        self.cell("import config as c", "f = lambda x: x", "c.load(1)")
-        self.assertEqual(warnings_of(self.map().plan), "")
-        self.cell("c.RATE = 7; c.P.update(a=2); c.HOME = ''; c.set_level(2); c.Net.depth = 3")
-        names = [line.split()[0] for line in warnings_of(self.map().plan).splitlines()]
-        self.assertEqual(names, [f"config.{x}" for x in "HOME LEVEL Net.depth P RATE".split()])
 
     def test_an_object_of_a_module_stays_that_object(self):
         write("presets.py", "class C: pass\nUSUAL = C()\nf = lambda c: (c is USUAL, c.rate)")
