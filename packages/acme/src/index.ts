@@ -218,6 +218,8 @@ export {
   Shared,
   type SharedValue,
   type StackedResults,
+  FileOverwrittenError,
+  JobFileSharedError,
   StaleOutputError,
   type SubmitOptions,
   secede,

@@ -98,6 +98,7 @@ static const char *content_gap(const char *path, int depth) {
   if (fd < 0) return "unreadable";
   const char *gap = NULL;
   if (depth == 0) record_file('X', AT_FDCWD, path, fd);
+  if (depth == 0) mark_reading(fd, path);
   if (!stat_at(fd, "", &found) || read_at(fd, &start, 256, 0) < 0) gap = "unreadable";
   else if (memcmp(start.line, ELFMAG, SELFMAG) == 0) {
     int has_capabilities = syscall(SYS_fgetxattr, fd, "security.capability", NULL, 0L) > 0;

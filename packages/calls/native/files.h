@@ -20,12 +20,35 @@ static int record_open(int fd, int folder, const char *path, int flags) {
   return fd;
 }
 
-static FILE *record_stream(FILE *stream, const char *path, const char *mode) {
+static Change before_open(int folder, const char *path, int flags) {
+  int empties = (flags & (O_TRUNC | O_EXCL | O_PATH)) == O_TRUNC;
+  return empties ? before_change(EMPTIES, folder, path) : (Change){.fd = -1};
+}
+
+static int after_open(const Change *change, int fd, int folder, const char *path, int flags) {
+  record_open(fd, folder, path, flags);
+  if (fd < 0 || flags & (O_PATH | O_DIRECTORY)) return fd;
+  if (flags & (O_TRUNC | O_EXCL)) after_writing(change, fd, path);
+  else if (!(flags & (O_WRONLY | O_APPEND))) after_opening_to_read(fd, path);
+  return fd;
+}
+
+#define OPENING(call, folder, path, flags)          \
+  Change change = before_open(folder, path, flags); \
+  return after_open(&change, call, folder, path, flags)
+
+static int stream_flags(const char *mode) {
   int flags = strchr(mode, '+') ? O_RDWR : mode[0] == 'r' ? O_RDONLY : O_WRONLY;
   if (mode[0] != 'r') flags |= mode[0] == 'a' ? O_APPEND : O_TRUNC;
-  if (path != NULL) record_open(stream ? fileno(stream) : -1, AT_FDCWD, path, flags);
-  return stream;
+  return mode[0] == 'w' && strchr(mode, 'x') ? flags | O_EXCL : flags;
 }
+
+#define OPENING_STREAM(call, path, mode)                                              \
+  int flags = stream_flags(mode);                                                     \
+  Change change = before_open(AT_FDCWD, path, flags);                                 \
+  FILE *opened = call;                                                                \
+  if (path) after_open(&change, opened ? fileno(opened) : -1, AT_FDCWD, path, flags); \
+  return opened
 
 static int record_change(int result, char kind, int folder, const char *path) {
   forget_python_tests();
@@ -45,6 +68,17 @@ static int record_move(int result, int from_folder, const char *from, int folder
   return result;
 }
 
+#define MOVING(call, from_folder, from, folder, to)              \
+  Change source = before_change(MOVES, from_folder, from);       \
+  Change target = before_change(REPLACES, folder, to);           \
+  int result = record_move(call, from_folder, from, folder, to); \
+  if (result == 0) after_replacing(&target, folder, to);         \
+  return end_change(&source, end_change(&target, result))
+
+#define REMOVING(call, folder, path)                    \
+  Change change = before_change(REMOVES, folder, path); \
+  return end_change(&change, record_change(call, 'D', folder, path))
+
 // Opening files
 
 // If the caller passed no mode, this reads an unused register, which the next function ignores.
@@ -57,20 +91,20 @@ static int record_move(int result, int from_folder, const char *from, int folder
 #define WRAP_OPENERS(open, openat, creat, fopen, freopen, mkstemp, mkostemp, truncate) \
   WRAP(int, open, (const char *path, int flags, ...)) {                                \
     MODE_AFTER(flags);                                                                 \
-    return record_open(NEXT(open)(path, flags, mode), AT_FDCWD, path, flags);          \
+    OPENING(NEXT(open)(path, flags, mode), AT_FDCWD, path, flags);                     \
   }                                                                                    \
   WRAP(int, openat, (int folder, const char *path, int flags, ...)) {                  \
     MODE_AFTER(flags);                                                                 \
-    return record_open(NEXT(openat)(folder, path, flags, mode), folder, path, flags);  \
+    OPENING(NEXT(openat)(folder, path, flags, mode), folder, path, flags);             \
   }                                                                                    \
   WRAP(int, creat, (const char *path, mode_t mode)) {                                  \
-    return record_open(NEXT(creat)(path, mode), AT_FDCWD, path, O_WRONLY);             \
+    OPENING(NEXT(creat)(path, mode), AT_FDCWD, path, O_WRONLY | O_TRUNC);              \
   }                                                                                    \
   WRAP(FILE *, fopen, (const char *path, const char *mode)) {                          \
-    return record_stream(NEXT(fopen)(path, mode), path, mode);                         \
+    OPENING_STREAM(NEXT(fopen)(path, mode), path, mode);                               \
   }                                                                                    \
   WRAP(FILE *, freopen, (const char *path, const char *mode, FILE *stream)) {          \
-    return record_stream(NEXT(freopen)(path, mode, stream), path, mode);               \
+    OPENING_STREAM(NEXT(freopen)(path, mode, stream), path, mode);                     \
   }                                                                                    \
   WRAP(int, mkstemp, (char *path)) {                                                   \
     return record_change(NEXT(mkstemp)(path), 'W', AT_FDCWD, path);                    \
@@ -82,12 +116,12 @@ static int record_move(int result, int from_folder, const char *from, int folder
     return record_change(NEXT(truncate)(path, size), 'W', AT_FDCWD, path);             \
   }
 
-#define WRAP_FORTIFIED(open, openat)                                            \
-  WRAP(int, open, (const char *path, int flags)) {                              \
-    return record_open(NEXT(open)(path, flags), AT_FDCWD, path, flags);         \
-  }                                                                             \
-  WRAP(int, openat, (int folder, const char *path, int flags)) {                \
-    return record_open(NEXT(openat)(folder, path, flags), folder, path, flags); \
+#define WRAP_FORTIFIED(open, openat)                                 \
+  WRAP(int, open, (const char *path, int flags)) {                   \
+    OPENING(NEXT(open)(path, flags), AT_FDCWD, path, flags);         \
+  }                                                                  \
+  WRAP(int, openat, (int folder, const char *path, int flags)) {     \
+    OPENING(NEXT(openat)(folder, path, flags), folder, path, flags); \
   }
 
 WRAP_OPENERS(open, openat, creat, fopen, freopen, mkstemp, mkostemp, truncate)
@@ -97,17 +131,28 @@ WRAP_FORTIFIED(__open_2, __openat_2)
 WRAP_FORTIFIED(__open64_2, __openat64_2)
 #endif
 
+WRAP(int, close, (int fd)) {
+  before_closing(fd);
+  return NEXT(close)(fd);
+}
+WRAP(int, fclose, (FILE *stream)) {
+  int saved = errno, fd = fileno(stream);
+  errno = saved;
+  before_closing(fd);
+  return NEXT(fclose)(stream);
+}
+
 // Changing names
 
 WRAP(int, rename, (const char *from, const char *to)) {
-  return record_move(NEXT(rename)(from, to), AT_FDCWD, from, AT_FDCWD, to);
+  MOVING(NEXT(rename)(from, to), AT_FDCWD, from, AT_FDCWD, to);
 }
 WRAP(int, renameat, (int a, const char *from, int b, const char *to)) {
-  return record_move(NEXT(renameat)(a, from, b, to), a, from, b, to);
+  MOVING(NEXT(renameat)(a, from, b, to), a, from, b, to);
 }
 WRAP(int, renameat2, (int a, const char *from, int b, const char *to, unsigned flags)) {
-  int result = NEXT_OR(renameat2, (a, from, b, to, flags), SYS_renameat2, a, from, b, to, flags);
-  return record_move(result, a, from, b, to);
+  MOVING(NEXT_OR(renameat2, (a, from, b, to, flags), SYS_renameat2, a, from, b, to, flags), a, from,
+         b, to);
 }
 WRAP(int, mkdir, (const char *path, mode_t mode)) {
   return record_change(NEXT(mkdir)(path, mode), 'F', AT_FDCWD, path);
@@ -124,13 +169,13 @@ WRAP(int, rmdir, (const char *path)) {
   return record_change(NEXT(rmdir)(path), 'D', AT_FDCWD, path);
 }
 WRAP(int, remove, (const char *path)) {
-  return record_change(NEXT(remove)(path), 'D', AT_FDCWD, path);
+  REMOVING(NEXT(remove)(path), AT_FDCWD, path);
 }
 WRAP(int, unlink, (const char *path)) {
-  return record_change(NEXT(unlink)(path), 'D', AT_FDCWD, path);
+  REMOVING(NEXT(unlink)(path), AT_FDCWD, path);
 }
 WRAP(int, unlinkat, (int folder, const char *path, int flags)) {
-  return record_change(NEXT(unlinkat)(folder, path, flags), 'D', folder, path);
+  REMOVING(NEXT(unlinkat)(folder, path, flags), folder, path);
 }
 WRAP(int, symlink, (const char *target, const char *path)) {
   return record_change(NEXT(symlink)(target, path), 'W', AT_FDCWD, path);

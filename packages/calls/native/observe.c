@@ -24,6 +24,8 @@
 //   K     read as a link                               the link's text
 //   J     resolved to another path                     that path
 //   I     used as installed software: a package's file, or the folder of an environment module
+//   H v   written, read or removed, as its overwrite   a mark; see `overwrites/marks.ts`
+//         log then was; the path has no links
 //   G r   is the name of a program that is not wholly observed, for the lower-case reason r
 //
 // A pattern has the syntax of fnmatch: *, ?, [..] and [!..], and ** as a component for any depth.
@@ -62,6 +64,7 @@
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <sys/uio.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 _Static_assert(sizeof(long) == 8, "only 64-bit systems are supported");
@@ -86,6 +89,7 @@ static void start(void);
 #include "path-tests.h"
 #include "links.h"
 #include "listings.h"
+#include "overwrites.h"
 #include "files.h"
 #include "exec-checks.h"
 #include "libraries.h"

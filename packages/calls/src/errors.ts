@@ -1,5 +1,5 @@
 // The errors with which a worker ends a call, whatever kind of function it runs.
-import { AcmeError } from "@acme/protocol";
+import { AcmeError, isAcmeError } from "@acme/protocol";
 import { callLimits } from "./limits.js";
 
 /** Thrown when a call exceeds its `timeLimitMs`. */
@@ -76,6 +76,55 @@ export class StaleOutputError extends AcmeError {
     this.paths = paths;
   }
 }
+
+/** Thrown by a call that has read back a file of its own after another call overwrote it. */
+export class FileOverwrittenError extends AcmeError {
+  readonly code = "FILE_OVERWRITTEN";
+  /** Relative to the working directory if it is below it. */
+  readonly path: string;
+
+  constructor(path: string) {
+    super(
+      (spell) =>
+        `the call wrote ${path} and read it back, but another call had overwritten it in between: give ` +
+        "each call a file or folder of its own, named after its input, or run one call at a time. If " +
+        `calls share this file on purpose, name it in ${spell("ignore", "--ignore")}`,
+    );
+    this.path = path;
+  }
+}
+
+/** Thrown by a call that has read what another call left under the id of their common job. */
+export class JobFileSharedError extends AcmeError {
+  readonly code = "JOB_FILE_SHARED";
+  /** Relative to the working directory if it is below it. */
+  readonly path: string;
+
+  constructor(path: string, job: { readonly jobId: string; readonly isBatchScript: boolean }) {
+    const remedy = job.isBatchScript
+      ? "submit again with --job-per-call"
+      : "name that folder or file after the call's input, or use a script with acme sbatch --job-per-call";
+    super(
+      (spell) =>
+        `the call read ${path}, which another call left under the id of their common job ${job.jobId}: ` +
+        `${remedy}. If calls share this file on purpose, name it in ${spell("ignore", "--ignore")}`,
+    );
+    this.path = path;
+  }
+}
+
+/**
+ * Returns the error to report for a failed call. Another call's file explains why it could not parse or load
+ * something, but not why it was interrupted or ran out of time or memory.
+ */
+export function explainFailure(error: unknown, disturbance: Error | undefined): unknown {
+  if (disturbance === undefined) return error;
+  const isOwnFailure = !isAcmeError(error) || ownFailureCodes.includes(error.code);
+  if (!isOwnFailure || (error instanceof Error && isOutOfMemory(error))) return error;
+  return Object.assign(disturbance, { cause: error });
+}
+
+const ownFailureCodes: readonly string[] = ["COMMAND_FAILED", "COMMAND_OUTPUT", "PYTHON_ERROR"];
 
 /** Thrown by a call of a resumed run that has read a variable which the run's program had, and which is gone. */
 export class VariableLostError extends AcmeError {

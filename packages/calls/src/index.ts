@@ -48,6 +48,8 @@ export {
   CallTimeoutError,
   isOutOfMemory,
   ScriptEditedError,
+  FileOverwrittenError,
+  JobFileSharedError,
   StaleOutputError,
   VariableLostError,
 } from "./errors.js";

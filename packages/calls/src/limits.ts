@@ -109,6 +109,22 @@ export const observerLimits = Object.freeze({
   abandonedMs: 24 * 60 * 60_000,
 });
 
+/** Limits for noticing that calls disturb each other through files. */
+export const overwriteLimits = Object.freeze({
+  /** A file that was last changed this long before the session began is no call's. */
+  clockMarginMs: 60_000,
+  /** How many notes after a call's write are examined. */
+  notesRead: 64,
+  /** How many files of a tree that JavaScript removes get a note. */
+  notedRemovals: 100,
+  /** How many of its own files a thread remembers, which it can change without a note. */
+  writtenKeys: 1_000,
+  /** How many writes that it has read back a call stores. */
+  storedWrites: 32,
+  /** How many files under its job's id are tracked for one call. */
+  jobFiles: 1_000,
+});
+
 /** Limits for observing JavaScript functions. */
 export const nodeObserverLimits = Object.freeze({
   /** The size of one call's records, and of those that wait outside calls for the next task of a map. */

@@ -8,6 +8,7 @@ import type { CallUsage } from "@acme/runs";
 import type { Dependency } from "@acme/runs/write";
 import { callStorage, runningTask } from "@acme/runtime/task";
 import { seed31Of, seedOf, seedSourceFromKey } from "./seeds.js";
+import type { OverwriteLogs } from "./overwrites/overwrite-log.js";
 
 /** Information about the running call; see {@link getTaskContext}. */
 export interface TaskContext {
@@ -168,6 +169,7 @@ export interface CallFiles {
   observe(process: object, files: ObservedFiles): void;
   /** Whether programs are to run with the preloaded library. */
   readonly preloads: boolean;
+  readonly overwriteLogs: OverwriteLogs;
   /** @param logs - the files that the worker has written for the program */
   observeProgram(records: CallRecords, logs: readonly string[]): void;
 }

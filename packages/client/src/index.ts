@@ -230,6 +230,8 @@ export {
   SerializedFileError,
   Shared,
   type StackedResults,
+  FileOverwrittenError,
+  JobFileSharedError,
   StaleOutputError,
   scriptCalls,
   shared,

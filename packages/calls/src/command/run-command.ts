@@ -79,6 +79,7 @@ async function runToEnd(
   const { folder, stdin } = call;
   const observation =
     context.files && new ObservedStart({ ...command, folder }, context.files.preloads);
+  observation?.linkLogs(context.files?.overwriteLogs);
   try {
     const env = Object.assign(command.env, observation?.variables, {
       ACME_GUARD: guard.begin(graceMs),

@@ -22,6 +22,7 @@ function lineAfterTests(count: number): AttemptLine {
         sources: new Map(),
         variables: new Map(),
       },
+      ...{ overwrites: join(cwd, "overwrites"), ignored: [] },
       ...{ results: [], shared: [], staleOutputs: [], lostVariables: [] },
       ...{ machine: undefined, searchPath: undefined, command: undefined, declared: undefined },
     },

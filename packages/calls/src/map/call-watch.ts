@@ -22,6 +22,8 @@ import { type NodeRecorder, nodeRecorder } from "../observe/node-records.js";
 import { ancestorsOf } from "../observe/path-uses.js";
 import { ProcessReads } from "../observe/process-reads.js";
 import { isUsersVariable } from "../observe/variables.js";
+import type { Disturbance } from "../overwrites/disturbance.js";
+import type { OverwriteLogs } from "../overwrites/overwrite-log.js";
 import type { CallFiles, CallRecords, ObservedFiles } from "../task-context.js";
 import { declaredOutputs, essentialOutputs, staleOutputsUsed } from "./call-outputs.js";
 import { commandLine, filesNamedBy } from "./call-paths.js";
@@ -51,6 +53,8 @@ export class TaskWatch {
     }
     this.#recorder = recorder;
     this.#session = sessionWatch(rules);
+    // A coordinator that hands over to another deletes the logs.
+    this.#session.overwriteLogs.makeFolder();
   }
 
   /** @param callArgs - the call's arguments that are not shared with other calls */
@@ -108,7 +112,8 @@ interface Attempt {
   readonly named: ReadonlyMap<string, FileStamp | undefined>;
   activity?: FileActivity | undefined;
   process?: ProcessWatch | undefined;
-  records?: Pick<CallRecords, "env" | "project"> | undefined;
+  records?: CallRecords | undefined;
+  disturbance?: Disturbance | undefined;
   caches?: ObservedFiles["caches"];
   wroteNothing?: boolean;
 }
@@ -131,6 +136,10 @@ export class CallWatch implements CallFiles {
 
   get preloads(): boolean {
     return this.#session.rules.preloads;
+  }
+
+  get overwriteLogs(): OverwriteLogs {
+    return this.#session.overwriteLogs;
   }
 
   start(): void {
@@ -156,7 +165,7 @@ export class CallWatch implements CallFiles {
         executor.process,
         this.#executorActivity([{ text, env: process.env, startMs: Date.now() }]),
       );
-    this.#recorder.beginCall();
+    this.#recorder.beginCall(this.overwriteLogs);
   }
 
   /** Records that the batch ended before this call started, so that its earlier outputs are intact. */
@@ -238,7 +247,8 @@ export class CallWatch implements CallFiles {
    * Ends the observation of a call that has returned a value, which is about to be stored.
    *
    * @param value - undefined if the call returns nothing
-   * @throws StaleOutputError if the value is built on an outdated output, VariableLostError if on a variable's absence
+   * @throws StaleOutputError if the value is built on an outdated output, VariableLostError if on a variable's absence,
+   *   FileOverwrittenError or JobFileSharedError if on another call's file
    */
   succeed(value: unknown): void {
     const attempt = this.#finish();
@@ -248,9 +258,10 @@ export class CallWatch implements CallFiles {
     const lost = rules.lostVariables.find(
       (name) => isUsersVariable(name) && (activity?.variables.has(name) || process?.hasRead(name)),
     );
-    if (lost !== undefined) {
+    const error = lost === undefined ? attempt.disturbance?.error : new VariableLostError(lost);
+    if (error !== undefined) {
       this.#record(attempt, "failed", undefined);
-      throw new VariableLostError(lost);
+      throw error;
     }
     const stale =
       staleOutputs.size === 0
@@ -270,25 +281,34 @@ export class CallWatch implements CallFiles {
     );
   }
 
-  fail(): void {
+  /** Ends the observation of a call that has failed. Returns the likely cause, if that is another call. */
+  fail(): Error | undefined {
     const attempt = this.#finish();
-    if (attempt === undefined) return;
+    if (attempt === undefined) return undefined;
     const { revision, replaces } = this.#session.rules;
     this.#record(attempt, "failed", undefined);
     if (replaces && attempt.wroteNothing)
       this.#session.record({ state: "untouched", i: this.#call.id, revision });
+    return attempt.disturbance?.error;
   }
 
   #finish(): Attempt | undefined {
     const attempt = this.#attempt;
     this.#attempt = undefined;
-    if (attempt === undefined || this.#recorder === undefined) return attempt;
-    const own = { text: this.#recorder.endCall(), env: process.env, startMs: attempt.startMs };
+    if (attempt === undefined) return undefined;
+    if (this.#recorder !== undefined) this.#takeExecutorRecords(attempt, this.#recorder);
+    if (attempt.records !== undefined)
+      attempt.disturbance = this.#session.disturbanceOf(attempt.records, this.#call);
+    return attempt;
+  }
+
+  #takeExecutorRecords(attempt: Attempt, recorder: NodeRecorder): void {
+    const own = { text: recorder.endCall(), env: process.env, startMs: attempt.startMs };
+    const text = own.text + this.#programRecords.map((one) => one.text).join("");
     attempt.process = executor?.process;
-    attempt.records = own;
+    attempt.records = { ...own, text };
     if (own.text !== "" || this.#programRecords.length > 0)
       attempt.activity = this.#executorActivity([own, ...this.#programRecords]);
-    return attempt;
   }
 
   #record(
@@ -331,6 +351,8 @@ export class CallWatch implements CallFiles {
       outputs: lists === undefined ? outputs.slice(0, session.rules.entriesPerCall) : outputs,
       uses: process?.takeUses(session) ?? [],
       versions: state === "succeeded" ? (process?.versions.splice(0) ?? []) : [],
+      readBack: state === "succeeded" ? (attempt.disturbance?.readBack ?? []) : [],
+      damaged: attempt.disturbance?.damaged ?? [],
       ...{ common, gaps, stale: stale.map(({ path }) => path) },
     });
   }

@@ -24,7 +24,7 @@ import {
   type DeclaredFiles,
   type FilePattern,
 } from "../command/declared-files.js";
-import { CallInterruptedError } from "../errors.js";
+import { CallInterruptedError, explainFailure } from "../errors.js";
 import { pythonProcessLimits } from "../limits.js";
 import { type PythonReport, resultToStore } from "../python/python-result.js";
 import { type Callable, callOnce } from "./call-once.js";
@@ -224,9 +224,9 @@ class TaskCalls {
           this.#unflushed.push({ at: this.report.values.length, logTail: call.logTail });
         }
       } catch (error) {
-        call.files?.fail();
+        const disturbance = call.files?.fail();
         if (scripts?.hasOverlapped(call)) continue;
-        this.#recordFailure(call, error);
+        this.#recordFailure(call, explainFailure(error, disturbance));
         value = null;
       } finally {
         call.close();

@@ -24,12 +24,18 @@ import { type FileActivity, fileActivity } from "../observe/file-activity.js";
 import { findProgram, isChosenByPath, softwareVersion } from "../observe/software.js";
 import { UserFiles } from "../observe/user-files.js";
 import { isUsersVariable } from "../observe/variables.js";
+import { type Disturbance, type DisturbanceRules, findDisturbance } from "../overwrites/disturbance.js";
+import { OverwriteLogs } from "../overwrites/overwrite-log.js";
 import type { CallRecords } from "../task-context.js";
 
 /** The settings for observing the calls of a plan. */
 export interface WatchRules {
   /** The folder to which observations are written. */
   readonly folder: string;
+  /** The folder of the overwrite logs. */
+  readonly overwrites: string;
+  /** The regular expressions of `ignore`, for absolute paths and those relative to `cwd`. */
+  readonly ignored: readonly string[];
   /** Path prefixes of the run's own results, which never count as its inputs. */
   readonly results: readonly string[];
   /** The base folder for relative paths. */
@@ -80,6 +86,7 @@ export type CommonUse = Pick<FileActivity, "variables" | "software" | "executed"
 export class SessionWatch {
   readonly rules: WatchRules;
   readonly staleOutputs: ReadonlyMap<string, StaleOutput>;
+  readonly overwriteLogs: OverwriteLogs;
   readonly #folders = new SeenFolders();
   readonly #userFiles = new Map<string, UserFiles>();
   /** The ids of the lists that are stored, by their hash. */
@@ -90,6 +97,7 @@ export class SessionWatch {
 
   constructor(rules: WatchRules) {
     this.rules = rules;
+    this.overwriteLogs = new OverwriteLogs(rules.overwrites, rules.lookedMs);
     this.staleOutputs = new Map(rules.staleOutputs.map((one) => [one.path, one]));
   }
 
@@ -107,6 +115,25 @@ export class SessionWatch {
     });
     if (records.unavailable !== undefined) activity.gaps.push(records.unavailable);
     return activity;
+  }
+
+  /** Returns how other calls have disturbed a call, or may have been disturbed by it. */
+  disturbanceOf(
+    records: Pick<CallRecords, "text" | "env" | "project">,
+    call: DisturbanceRules["call"],
+  ): Disturbance | undefined {
+    if (records.text === "") return undefined;
+    const { cwd, ignored, command, lookedMs } = this.rules;
+    const found = findDisturbance(records.text, {
+      ...{ cwd, ignored, call, logs: this.overwriteLogs },
+      userFiles: this.userFilesFor(records),
+      isBatchScript: command?.script !== undefined,
+    });
+    // Each session has new logs, so their positions repeat.
+    const inSession = (names: readonly string[]) => names.map((name) => `${lookedMs}:${name}`);
+    return (
+      found && { ...found, readBack: inSession(found.readBack), damaged: inSession(found.damaged) }
+    );
   }
 
   userFilesFor({ env, project = [] }: Pick<CallRecords, "env" | "project">): UserFiles {

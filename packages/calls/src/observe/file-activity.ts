@@ -167,7 +167,7 @@ class Reducer {
     if (kind === "G" && !isLibraryProbe(record))
       this.#gaps.add(`${basename(record.path)} ${gapReasons[reason] ?? reason}`.trim());
     if (kind === "V") this.#variables.add(record.path);
-    if (kind === "G" || !record.path.startsWith("/")) return;
+    if (kind === "G" || kind === "H" || !record.path.startsWith("/")) return;
     if (kind === "P") {
       this.#addPattern(record);
       return;

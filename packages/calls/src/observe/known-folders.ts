@@ -96,6 +96,11 @@ export const cacheFiles = [
   /\.nb[ic]$|\/fontlist-v\d+\.json|-(?:shm|journal)$|\/\.nfs[0-9a-f]+$/,
 ];
 
+export const lockFile = /[./_-](?:lock|lck|pid)(?:file)?$|\.lock\//i;
+
+/** The caches that tools keep in the temporary folder. */
+export const toolCacheNames = /\/(?:torchinductor_|tsx-|node-compile-cache|acme-compile-cache-)/;
+
 export const temporaryFolders = ["/tmp", "/var/tmp", "/private/tmp", "/dev/shm"];
 export const temporaryVariables = ["TMPDIR", "TEMP", "TMP", "JOBLIB_TEMP_FOLDER"];
 

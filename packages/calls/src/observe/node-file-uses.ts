@@ -37,6 +37,7 @@ export class FileUses {
   }
 
   read(path: string): void {
+    if (this.#recording.marks && !isInstalled(path)) this.#recording.reads.push(path);
     if (this.#recording.has("R", path)) return;
     const version = this.find(path);
     if (version?.isFile()) this.#recording.add({ kind: "R", path, version });

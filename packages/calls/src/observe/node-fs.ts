@@ -69,11 +69,15 @@ export function hookFs(context: HookContext, onLoaderRead?: (path: string) => vo
       const proceed = isLeaf ? () => recording.unrecorded(original) : original;
       if (!recording.counts(findCaller(trap))) return proceed();
       const outcome = recording.quietly(() => operation(args));
-      if (outcome === undefined) return proceed();
-      const onEnd = Array.isArray(outcome)
-        ? recording.beginChanges(outcome)
-        : (hasSucceeded: boolean, result?: unknown) =>
-            hasSucceeded && recording.quietly(() => outcome(result));
+      const endMarks = recording.beginMarks(Array.isArray(outcome) ? outcome : []);
+      if (outcome === undefined && endMarks === undefined) return proceed();
+      const endChanges = Array.isArray(outcome) ? recording.beginChanges(outcome) : undefined;
+      const onEnd = (hasSucceeded: boolean, result?: unknown) => {
+        endChanges?.(hasSucceeded);
+        if (!hasSucceeded) return;
+        if (typeof outcome === "function") recording.quietly(() => outcome(result));
+        endMarks?.();
+      };
       try {
         return form(args, proceed, onEnd);
       } catch (error) {

@@ -3,6 +3,7 @@
 import { syncBuiltinESMExports } from "node:module";
 import { listenToReads } from "@acme/runs/write";
 import { runningTask } from "@acme/runtime/task";
+import { NodeMarks } from "../overwrites/node-marks.js";
 import { callerFinder } from "./node-callers.js";
 import { hookArguments, hookTimeZone } from "./node-context.js";
 import { hookFs } from "./node-fs.js";
@@ -41,6 +42,7 @@ function installHooks(): NodeRecorder {
     isOn: () => recording.isOn,
     note: (path, second) => recording.add({ kind: "O", path, second }),
   });
+  let marks: NodeMarks | undefined;
   return {
     takeOutside() {
       modules.catchUp();
@@ -52,9 +54,10 @@ function installHooks(): NodeRecorder {
     endTask() {
       recording.isInTask = false;
     },
-    beginCall() {
+    beginCall(logs) {
       modules.catchUp();
-      recording.beginCall();
+      if (marks?.logs !== logs) marks = new NodeMarks(logs, (record) => recording.add(record));
+      recording.beginCall(marks);
     },
     endCall() {
       modules.catchUp();

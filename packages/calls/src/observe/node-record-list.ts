@@ -21,6 +21,7 @@ export class RecordList {
   readonly #mostChars: number;
   /** For each path, its latest change and the kinds of record since. */
   readonly #kinds = new Map<string, string[]>();
+  readonly #lastMarks = new Map<string, string>();
 
   constructor(mostChars: number) {
     this.#mostChars = mostChars;
@@ -33,11 +34,25 @@ export class RecordList {
   add({ kind, path, version, second = "", movesFolder }: NodeRecord): void {
     if (this.text.length > this.#mostChars) return;
     if (movesFolder) this.#kinds.clear();
+    if (kind === "H") {
+ this.#addMark({ kind, path, version, second });
+ return;
+}
     const kinds = this.#kinds.get(path);
     if (kind === "M") this.#kinds.delete(second);
     else if (kinds?.includes(kind)) return;
     if (kinds === undefined || changeKinds.includes(kind)) this.#kinds.set(path, [kind]);
     else kinds.push(kind);
+    this.#append({ kind, path, version, second });
+  }
+
+  #addMark(mark: NodeRecord): void {
+    const text = `${mark.second} ${mark.version?.ino}`;
+    if (this.#lastMarks.get(mark.path) !== text) this.#append(mark);
+    this.#lastMarks.set(mark.path, text);
+  }
+
+  #append({ kind, path, version, second }: NodeRecord): void {
     this.text += `${kind}${version ? versionText(version) : ""}\0${path}\0${second}\0`;
     if (this.text.length > this.#mostChars) this.text += "G records\0node\0\0";
   }

@@ -1,5 +1,6 @@
 // Decides whether a use is recorded now, and whether it belongs to a call or to the time outside calls.
 import { nodeObserverLimits } from "../limits.js";
+import type { NodeMarks } from "../overwrites/node-marks.js";
 import type { Caller } from "./node-callers.js";
 import { type NodeRecord, RecordList } from "./node-record-list.js";
 
@@ -9,6 +10,10 @@ export class Recording {
   isInTask = false;
   /** Changes whenever records begin to go to another list. */
   period = 0;
+  /** Set during a call. */
+  marks: NodeMarks | undefined;
+  /** The files that the operation which is about to run will read. */
+  readonly reads: string[] = [];
   #isInCall = false;
   #call: RecordList | undefined;
   #outside: RecordList | undefined;
@@ -57,6 +62,24 @@ export class Recording {
     };
   }
 
+  /** Writes the notes and marks before an operation, and returns the function for those after its success. */
+  beginMarks(changes: readonly NodeRecord[]): (() => void) | undefined {
+    const { marks, period } = this;
+    const reads = this.reads.splice(0);
+    if (marks === undefined || reads.length + changes.length === 0) return undefined;
+    // Another call may overwrite a file while it is read, so reads are marked twice.
+    const markReads = () => {
+      for (const path of reads) this.quietly(() => marks.read(path));
+    };
+    markReads();
+    const markChanges = this.quietly(() => marks.beforeChanges(changes));
+    return () => {
+      if (this.period !== period) return;
+      markReads();
+      if (markChanges !== undefined) this.quietly(markChanges);
+    };
+  }
+
   #endPeriod(): void {
     this.period += 1;
     if (this.#pending.size === 0) return;
@@ -71,8 +94,9 @@ export class Recording {
     return text;
   }
 
-  beginCall(): void {
+  beginCall(marks?: NodeMarks): void {
     this.#endPeriod();
+    this.marks = marks;
     this.#isInCall = true;
   }
 
@@ -80,6 +104,7 @@ export class Recording {
     this.#endPeriod();
     const text = this.#call?.text ?? "";
     this.#call = undefined;
+    this.marks = undefined;
     this.#isInCall = false;
     return text;
   }

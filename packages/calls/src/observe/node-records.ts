@@ -1,5 +1,6 @@
 // Gives access to the records of what JavaScript functions use in an executor. It loads none of the hooks
 // that make them, so executors that run only programs or Python functions pay nothing.
+import type { OverwriteLogs } from "../overwrites/overwrite-log.js";
 
 /**
  * Modules (`C`), packages (`I`) and addons (`G addon`) are recorded only once in an executor. If that
@@ -11,7 +12,7 @@ export interface NodeRecorder {
   /** Between these two, acme runs a map task: nothing is recorded except between `beginCall` and `endCall`. */
   beginTask(): void;
   endTask(): void;
-  beginCall(): void;
+  beginCall(logs: OverwriteLogs): void;
   /** The records since `beginCall`. Empty if the call used nothing, or has already ended. */
   endCall(): string;
   /** Runs acme's own synchronous work inside a call without recording. */

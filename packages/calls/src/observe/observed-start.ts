@@ -1,7 +1,9 @@
 // Prepares a program to be started with the observer library, or else without it if it could not load it.
 import { realpathSync } from "node:fs";
 import { hasSameSizeAndTime, stampFrom, stampOf } from "@acme/runs/write";
+import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
+import type { OverwriteLogs } from "../overwrites/overwrite-log.js";
 import type { CallRecords } from "../task-context.js";
 import { checkProgram, type ObserverLibrary, observerLibrary } from "./observer-library.js";
 import { gapRecord, parseRecords, RecordFile } from "./record-file.js";
@@ -92,6 +94,11 @@ export class ObservedStart {
     } catch {
       this.#programRecords = gapRecord("records");
     }
+  }
+
+  /** Lets the program take part in the overwrite logs of a session. */
+  linkLogs(logs: OverwriteLogs | undefined): void {
+    orElse(() => this.#file?.linkLogs(logs), undefined);
   }
 
   /** Returns the records about the program itself, for a program that takes all others from the file. */

@@ -1,11 +1,12 @@
 // The temporary file to which the processes of one call append their records, and the format of those. The
 // header of `native/observe.c` describes the kinds of records.
 import { randomUUID } from "node:crypto";
-import { closeSync, fstatSync, openSync, readSync, unlinkSync } from "node:fs";
+import { closeSync, fstatSync, lutimesSync, openSync, readSync, symlinkSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
 import { cleanUpSync, namesInSync, tryLstat } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
+import type { OverwriteLogs } from "../overwrites/overwrite-log.js";
 
 export type FileStats = Readonly<Record<"size" | "mtimeMs" | "ino" | "ctimeMs" | "dev", number>>;
 
@@ -32,6 +33,7 @@ type RecordKind =
   | "V"
   | "I"
   | "O"
+  | "H"
   | "G";
 
 export interface FileRecord {
@@ -49,7 +51,7 @@ export const gapRecord = (reason: string, program = ""): string => `G ${reason}\
 /** Skips what is not a whole record, as after a write to a full disk. */
 export function* parseRecords(text: string): Generator<FileRecord> {
   const recordPattern =
-    /(?:([RUXCTLSYZ])((?: \d+){7})|([WADMFNPQKJVIO])|G ([a-z]+))\0([^\0]*)\0([^\0]*)\0/g;
+    /(?:([RUXCTLSYZH])((?: \d+){7})|([WADMFNPQKJVIO])|G ([a-z]+))\0([^\0]*)\0([^\0]*)\0/g;
   for (const [
     ,
     readKind,
@@ -91,11 +93,29 @@ const incompleteBit = 0o100;
 export class RecordFile {
   readonly path: string;
   #descriptor: number | undefined;
+  #logs: OverwriteLogs | undefined;
 
   /** @throws errors of the file system */
   constructor(folder: string) {
     this.path = join(folder, `${process.pid}-${randomUUID()}.records`);
     this.#descriptor = openSync(this.path, "wx+", 0o600);
+  }
+
+  /**
+   * Tells the library where the overwrite logs are. A variable would not do, since a Python process may serve
+   * several maps.
+   *
+   * @throws errors of the file system
+   */
+  linkLogs(logs: OverwriteLogs | undefined): void {
+    const old = this.#logs;
+    if (logs?.folder === old?.folder && logs?.sinceMs === old?.sinceMs) return;
+    const link = `${this.path}.logs`;
+    if (old !== undefined) orElse(() => unlinkSync(link), undefined);
+    this.#logs = logs;
+    if (logs === undefined) return;
+    symlinkSync(logs.folder, link);
+    lutimesSync(link, logs.sinceMs / 1_000, logs.sinceMs / 1_000);
   }
 
   /** Returns the records so far. They end with a gap if any were lost. */
@@ -116,6 +136,7 @@ export class RecordFile {
     const text = this.read();
     if (this.#descriptor !== undefined) closeSync(this.#descriptor);
     this.#descriptor = undefined;
+    this.linkLogs(undefined);
     orElse(() => unlinkSync(this.path), undefined);
     return text;
   }
@@ -123,7 +144,7 @@ export class RecordFile {
 
 export function removeAbandonedRecords(folder: string): void {
   for (const name of namesInSync(folder)) {
-    const pid = /^(\d+)-.*\.records$/.exec(name)?.[1];
+    const pid = /^(\d+)-.*\.records(?:\.logs)?$/.exec(name)?.[1];
     if (pid === undefined || tryLstat(`/proc/${pid}`) !== undefined) continue;
     // The age protects the files of a worker in a container, whose process ids we cannot see.
     const ageMs = Date.now() - (tryLstat(join(folder, name))?.mtimeMs ?? 0);

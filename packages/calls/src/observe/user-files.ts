@@ -141,6 +141,33 @@ export class UserFiles {
     return !known.cacheFolder.test(`/${basename(path)}/`) && !known.packageFolder.test(folder);
   }
 
+  /** Whether a file belongs to a cache, a lock or installed software, which are made to be shared. */
+  isKeptByTool(path: string): boolean {
+    return (
+      this.#placeOf(path) === "installed" ||
+      this.#isInCache(join(dirname(path), "/")) ||
+      [...known.cacheFiles, known.lockFile].some((one) => one.test(path)) ||
+      known.toolCacheNames.test(path)
+    );
+  }
+
+  #isInCache(folder: string): boolean {
+    return (
+      known.cacheFolder.test(this.#belowProject(folder)) ||
+      this.#cacheFolders.some((root) => this.#isBelow(folder, root))
+    );
+  }
+
+  /** The folders above the project may have any name. */
+  #belowProject(folder: string): string {
+    const project = this.#projectPrefixes.find((one) => folder.startsWith(one)) ?? "/";
+    return folder.slice(project.length - 1);
+  }
+
+  #isBelow(folder: string, root: string): boolean {
+    return folder.startsWith(root) && !this.#sharesFolderWithProject(folder, root);
+  }
+
   isTemporary(path: string): boolean {
     return this.#placeOf(path) === "temporary";
   }
@@ -202,16 +229,10 @@ export class UserFiles {
 
   /** @param path - the folder itself, or a path in it */
   #placeOfFolder(folder: string, path: string): Place {
-    // The folders above the project may have any name.
-    const projectRelative = folder.slice(
-      (this.#projectPrefixes.find((one) => folder.startsWith(one)) ?? "/").length - 1,
-    );
-    if (known.packageFolder.test(folder) || known.libraryFolder.test(projectRelative))
+    if (known.packageFolder.test(folder) || known.libraryFolder.test(this.#belowProject(folder)))
       return "installed";
-    const isBelow = (root: string) =>
-      folder.startsWith(root) && !this.#sharesFolderWithProject(folder, root);
-    if (known.cacheFolder.test(projectRelative) || this.#cacheFolders.some(isBelow))
-      return "unrelated";
+    const isBelow = (root: string) => this.#isBelow(folder, root);
+    if (this.#isInCache(folder)) return "unrelated";
     if (!this.#isInProject(folder) && known.outerLibraryFolder.test(folder)) return "installed";
     const { root, names = [] } = this.#temporaryRoots.find((one) => isBelow(one.root)) ?? {};
     const [entry = ""] = path.slice(root?.length).split("/", 1);

@@ -245,6 +245,7 @@ class SlotProcess {
     const { signal } = context;
     const task = runningTask();
     this.#context = context;
+    this.#observation.linkLogs(context.files?.overwriteLogs);
     const unsubscribers = [
       onAbort(signal, () => void this.#group?.stop()),
       task && onAbort(task.signal, () => task.cleansUp?.(this.#graceMs)),

@@ -30,6 +30,7 @@ export interface Attempt {
   readonly ranPrograms: boolean;
   readonly gaps: readonly ObservationGap[];
   readonly stale: readonly string[];
+  readonly readBack: readonly string[];
 }
 
 /** What the calls of a run have done to one path. */
@@ -55,6 +56,7 @@ export class Observations {
   readonly versions = new Set<string>();
   readonly #sharedLists = new Map<string, readonly Dependency[]>();
   readonly #persistentByProcess = new Map<string, Dependency[]>();
+  readonly #damagedWrites = new Set<string>();
   readonly #commonKeys = new Set<string>();
   /** The number of attempts that may have written files, by call number and revision. */
   readonly #startCounts = new Map<number, Map<number, number>>();
@@ -100,7 +102,9 @@ export class Observations {
       ranPrograms: line.ranPrograms === true,
       gaps: line.gaps ?? none,
       stale: line.stale ?? none,
+      readBack: line.readBack ?? none,
     };
+    for (const name of line.damaged ?? none) this.#damagedWrites.add(name);
     for (const output of outputs) this.#addOutput(attempt, output);
     addTo(this.attempts, id, attempt);
   }
@@ -136,6 +140,14 @@ export class Observations {
       if (later > revision && count > 0) return true;
     }
     return false;
+  }
+
+  /** Whether another call has found that it wrote into a file which this one then read back. */
+  isDamaged(id: number, revision: number): boolean {
+    if (this.#damagedWrites.size === 0) return false;
+    return this.of(id, revision).some(({ readBack }) =>
+      readBack.some((name) => this.#damagedWrites.has(name)),
+    );
   }
 
   /** Whether any attempt was not fully observed, in this revision or by default in any. */

@@ -61,6 +61,10 @@ export interface AttemptLine extends CallRef {
   readonly gaps?: readonly ObservationGap[];
   /** The outdated outputs of earlier attempts because of which this one has failed. */
   readonly stale?: readonly string[];
+  /** The names of its writes to files that other calls also write, if it has read them back. */
+  readonly readBack?: readonly string[];
+  /** Such writes of other calls, into which this one may have written. Their results do not count. */
+  readonly damaged?: readonly string[];
 }
 
 export type ObservedLine = StartLine | AttemptLine;

@@ -246,11 +246,13 @@ class Planner {
     const overwritten = calls.returned.has(id) ? this.#overwrittenOutput(id, revision) : undefined;
     // If the journal overstates the result's revision, later plans could not detect a change.
     const hiddenChange = revision < computedUnder(result) ? findings[0]?.reason : undefined;
+    const isDamaged = this.#current.evidence.observations.isDamaged(id, computedUnder(result));
+    const damage = isDamaged ? "another call wrote to a file that it read back" : undefined;
     const reason = redo.has(id)
       ? "asked for"
       : overwritten
         ? `${shown(overwritten)} was overwritten`
-        : hiddenChange;
+        : (hiddenChange ?? damage);
     if (reason !== undefined) this.#force(id);
     return reason;
   }

@@ -80,15 +80,17 @@ function relocateLine(
 }
 
 /**
- * Merges the workers' files, so that they do not accumulate over sessions.
+ * Merges the workers' files, so that they do not accumulate over sessions, and deletes their overwrite logs.
  *
  * @param ownerLines - lines to add
  */
 export async function mergeObservations(
   owner: Ownership,
-  { observed }: RunPaths,
+  { observed, overwrites }: RunPaths,
   ownerLines: readonly ObservedLine[],
 ): Promise<void> {
+  // A worker that is still stopping may add an entry. The next session then deletes the folder.
+  await owner.delete(overwrites).catch(() => undefined);
   const names = (await namesIn(observed)).filter((name) => name !== mergedFileName).sort();
   if (names.length + ownerLines.length === 0) return;
   makeSubfolder(observed);

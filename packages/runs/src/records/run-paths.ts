@@ -32,6 +32,8 @@ export interface RunPaths {
   /** The folder of the workers' file observations. `sources` holds the stored copies of the user's modules. */
   readonly observed: string;
   readonly sources: string;
+  /** The folder in which calls note what they overwrite. It exists only during a session. */
+  readonly overwrites: string;
   /** The results that updates have replaced. */
   readonly replaced: string;
   /** The pickles of a function from Python, and of its arguments. */
@@ -91,6 +93,7 @@ export function runPaths(folder: string, location: RunPathOptions): RunPaths {
     calls: revisionPath("calls"),
     files: join(records, "files.json"),
     observed: join(records, ".observed"),
+    overwrites: join(records, ".overwrites"),
     sources: join(records, ".sources"),
     replaced: join(records, ".replaced"),
     // Always in the main records folder, because Python writes the pickles before it is known whether this

@@ -35,9 +35,9 @@ export async function removeTemporaries(
  * @throws RunFolderLostError
  */
 export async function removeRecords(owner: Ownership, paths: RunPaths): Promise<void> {
-  const { records, errors, observed, sources, objects } = paths;
+  const { records, errors, observed, overwrites, sources, objects } = paths;
   await owner.abandon();
-  for (const folder of [errors, observed, sources, objects]) await owner.delete(folder);
+  for (const folder of [errors, observed, overwrites, sources, objects]) await owner.delete(folder);
   const files = entriesIn(records).flatMap((entry) => (entry.isFile() ? entry.name : []));
   // The token goes last, because another process can begin a run here as soon as it is gone.
   for (const name of files) if (!isTokenName(name)) await owner.delete(join(records, name));

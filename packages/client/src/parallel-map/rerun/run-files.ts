@@ -209,16 +209,24 @@ async function lookAtObserved(
   table.knowsUses = true;
 }
 
+type Ignore = string | readonly string[] | undefined;
+
 /** As in `.gitignore`, a pattern without a slash matches at any depth, and a folder matches all below it. */
-export function ignoreMatcher(
-  ignore: string | readonly string[] | undefined,
-  cwd: string,
-): Evidence["isIgnored"] {
-  const patterns = [ignore ?? []].flat().map((pattern) => pattern.replace(/\/+$/, ""));
-  if (patterns.length === 0) return () => false;
-  const globs = patterns
+function ignoreGlobs(ignore: Ignore): string[] {
+  return [ignore ?? []]
+    .flat()
+    .map((pattern) => pattern.replace(/\/+$/, ""))
     .map((pattern) => (pattern.includes("/") ? pattern.replace(/^\.\//, "") : `**/${pattern}`))
     .flatMap((glob) => [glob, `${glob}/**`]);
+}
+
+export function ignoreMatcher(ignore: Ignore, cwd: string): Evidence["isIgnored"] {
+  const globs = ignoreGlobs(ignore);
+  if (globs.length === 0) return () => false;
   const matches = picomatch(globs, { dot: true });
   return (path) => matches(displayPath(path, cwd)) || (globs.some(isAbsolute) && matches(path));
 }
+
+/** Returns the patterns as the sources of regular expressions, which can be sent to workers. */
+export const ignoreExpressions = (ignore: Ignore): string[] =>
+  ignoreGlobs(ignore).map((glob) => picomatch.makeRe(glob, { dot: true }).source);

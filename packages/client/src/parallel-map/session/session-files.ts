@@ -44,7 +44,7 @@ import { listNearby, nearbyRoots } from "../rerun/nearby-files.js";
 import { entriesPerCall, expectedGap, isObservationOn, runsOnDask } from "../rerun/observation.js";
 import { runsStoredModules } from "../rerun/python-files.js";
 import { spellChoices } from "../rerun/refusal.js";
-import { ignoreMatcher, inspectFiles, type RunFiles } from "../rerun/run-files.js";
+import { ignoreExpressions, ignoreMatcher, inspectFiles, type RunFiles } from "../rerun/run-files.js";
 import type { MapSettings } from "../rerun/settings.js";
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
@@ -183,6 +183,8 @@ export class SessionFiles {
     return {
       ...{ cwd, lookedMs, machine, searchPath, shared, staleOutputs },
       folder: paths.observed,
+      overwrites: paths.overwrites,
+      ignored: ignoreExpressions(run.ignore),
       results: [
         paths.container,
         ...resultPrefixes,

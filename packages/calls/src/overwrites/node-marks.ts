@@ -1,0 +1,93 @@
+// Writes the notes and marks for the file operations of a JavaScript function, as `native/overwrites.h` does
+// for programs.
+import { realpathSync, type Stats } from "node:fs";
+import { statNow, tryLstat } from "@acme/runtime/files";
+import { overwriteLimits } from "../limits.js";
+import type { NodeRecord } from "../observe/node-record-list.js";
+import type { Mark, Note } from "./core/read-back.js";
+import { markText } from "./marks.js";
+import { contentOf, hostHash, keyOf, type OverwriteLogs } from "./overwrite-log.js";
+
+interface LoggedFile {
+  readonly path: string;
+  readonly key: string;
+  readonly stats: Stats;
+}
+
+/** All methods throw errors of the file system. */
+export class NodeMarks {
+  readonly logs: OverwriteLogs;
+  readonly #add: (record: NodeRecord) => void;
+  /** The files that this thread has written lately. */
+  readonly #writtenKeys = new Set<string>();
+
+  constructor(logs: OverwriteLogs, add: (record: NodeRecord) => void) {
+    this.logs = logs;
+    this.#add = add;
+  }
+
+  read(path: string): void {
+    const file = this.#loggedFile(path, statNow(path));
+    if (file !== undefined) this.#markRead(file);
+  }
+
+  /** Notes what these changes will destroy. Returns the function to call when they have succeeded. */
+  beforeChanges(changes: readonly NodeRecord[]): () => void {
+    const written: (readonly [path: string, note: Note | undefined])[] = [];
+    let removalsLeft: number = overwriteLimits.notedRemovals;
+    for (const { kind, path, second = "" } of changes) {
+      if (kind === "M") this.#remove(second, { isMoved: true });
+      if (kind === "D" && removalsLeft-- > 0) this.#remove(path, { isMoved: false });
+      if (kind !== "W" && kind !== "M") continue;
+      const file = this.#loggedFile(path, kind === "W" ? statNow(path) : tryLstat(path));
+      written.push([path, file && this.#note(file)]);
+    }
+    return () => {
+      for (const [path, note] of written) this.#markWrite(path, note);
+    };
+  }
+
+  #loggedFile(given: string, stats: Stats | undefined): LoggedFile | undefined {
+    if (!stats?.isFile() || stats.ctimeMs < this.logs.sinceMs) return undefined;
+    const path = realpathSync.native(given);
+    return { path, key: keyOf(path), stats };
+  }
+
+  #remove(path: string, { isMoved }: { readonly isMoved: boolean }): void {
+    const file = this.#loggedFile(path, tryLstat(path));
+    if (file === undefined) return;
+    // Moving a file passes its content on, as reading does.
+    if (isMoved) this.#markRead(file);
+    if (this.#note(file) === undefined) this.#mark("destroy", file, 0);
+    this.#writtenKeys.delete(file.key);
+  }
+
+  /** Returns undefined for a file of this thread's that has no log, and so is nobody else's. */
+  #note(file: LoggedFile): Note | undefined {
+    const { path, key, stats } = file;
+    if (this.#writtenKeys.has(key) && this.logs.length(key) === 0) return undefined;
+    const content = contentOf(path);
+    const note = { host: hostHash(), device: stats.dev, inode: stats.ino, content };
+    this.#mark("destroy", file, this.logs.append(key, note));
+    return note;
+  }
+
+  /** The note is written again, since another call's whole write may have come in between. */
+  #markWrite(path: string, note: Note | undefined): void {
+    const file = this.#loggedFile(path, statNow(path));
+    if (file === undefined) return;
+    if (this.#writtenKeys.size >= overwriteLimits.writtenKeys) this.#writtenKeys.clear();
+    this.#writtenKeys.add(file.key);
+    this.#mark("write", file, note ? this.logs.append(file.key, note) : this.logs.length(file.key));
+  }
+
+  #markRead(file: LoggedFile): void {
+    const position = this.logs.length(file.key);
+    if (position > 0) this.#mark("read", file, position, contentOf(file.path));
+  }
+
+  #mark(action: Mark["action"], file: LoggedFile, position: number, content = 0n): void {
+    const second = markText({ action, key: file.key, position, content });
+    this.#add({ kind: "H", path: file.path, version: file.stats, second });
+  }
+}
