@@ -87,7 +87,7 @@ export class FileOverwrittenError extends AcmeError {
     super(
       (spell) =>
         `the call wrote ${path} and read it back, but another call had overwritten it in between: give ` +
-        "each call a file or folder of its own, named after its input, or run one call at a time. If " +
+        "each call a file or folder of its own, named after its input. If " +
         `calls share this file on purpose, name it in ${spell("ignore", "--ignore")}`,
     );
     this.path = path;
@@ -124,7 +124,7 @@ export function explainFailure(error: unknown, disturbance: Error | undefined): 
   return Object.assign(disturbance, { cause: error });
 }
 
-const ownFailureCodes: readonly string[] = ["COMMAND_FAILED", "COMMAND_OUTPUT", "PYTHON_ERROR"];
+const ownFailureCodes: readonly string[] = ["COMMAND_FAILED", "COMMAND_OUTPUT"];
 
 /** Thrown by a call of a resumed run that has read a variable which the run's program had, and which is gone. */
 export class VariableLostError extends AcmeError {

@@ -46,10 +46,10 @@ export { textOf } from "./command/value-text.js";
 export {
   CallInterruptedError,
   CallTimeoutError,
-  isOutOfMemory,
-  ScriptEditedError,
   FileOverwrittenError,
+  isOutOfMemory,
   JobFileSharedError,
+  ScriptEditedError,
   StaleOutputError,
   VariableLostError,
 } from "./errors.js";

@@ -42,6 +42,7 @@ import { hasSeveralClusters, localOptions, slurmOptions } from "./resources.js";
 import { shortestName } from "./run-folders.js";
 import {
   dependencyWarning,
+  disturbanceLines,
   dryRunLines,
   firstRunWarnings,
   followText,
@@ -157,6 +158,8 @@ class SbatchCommand {
       return 0;
     }
     const log = mayBeRefused && detached ? `, and for its submission ${detached.log}` : "";
+    const errors = await (await this.#storedRun())?.errors();
+    for (const line of disturbanceLines(unfinishedStates, errors)) print(line);
     print(unfinishedText(unfinishedStates, await this.#runName()) + log);
     return detached?.state === "cancelled" ? 130 : 1;
   }

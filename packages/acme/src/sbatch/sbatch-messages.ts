@@ -115,6 +115,19 @@ export function unfinishedText(unfinishedStates: readonly IndexState[], run: str
   return `${outcomeText}; see ${runCommandText("results", run)}`;
 }
 
+/** Describes the first index that another has disturbed, since the script's own log does not show that. */
+export function disturbanceLines(
+  states: readonly IndexState[],
+  errors: ReadonlyMap<number, string> | undefined,
+): string[] {
+  for (const state of states) {
+    const [, text] =
+      /^(?:FileOverwritten|JobFileShared)Error: (.*)/.exec(errors?.get(state.id) ?? "") ?? [];
+    if (text !== undefined) return [`${formatIndices([state])}: ${text}`];
+  }
+  return [];
+}
+
 export function firstRunWarnings({ text, code, directives, args }: Submission): string[] {
   const misplaced = args.filter((arg) =>
     createOptionParser().options.some(({ long }) => long === arg),

@@ -24,7 +24,11 @@ import { type FileActivity, fileActivity } from "../observe/file-activity.js";
 import { findProgram, isChosenByPath, softwareVersion } from "../observe/software.js";
 import { UserFiles } from "../observe/user-files.js";
 import { isUsersVariable } from "../observe/variables.js";
-import { type Disturbance, type DisturbanceRules, findDisturbance } from "../overwrites/disturbance.js";
+import {
+  type Disturbance,
+  type DisturbanceRules,
+  findDisturbance,
+} from "../overwrites/disturbance.js";
 import { OverwriteLogs } from "../overwrites/overwrite-log.js";
 import type { CallRecords } from "../task-context.js";
 

@@ -35,9 +35,9 @@ export class RecordList {
     if (this.text.length > this.#mostChars) return;
     if (movesFolder) this.#kinds.clear();
     if (kind === "H") {
- this.#addMark({ kind, path, version, second });
- return;
-}
+      this.#addMark({ kind, path, version, second });
+      return;
+    }
     const kinds = this.#kinds.get(path);
     if (kind === "M") this.#kinds.delete(second);
     else if (kinds?.includes(kind)) return;

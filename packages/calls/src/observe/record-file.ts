@@ -1,7 +1,15 @@
 // The temporary file to which the processes of one call append their records, and the format of those. The
 // header of `native/observe.c` describes the kinds of records.
 import { randomUUID } from "node:crypto";
-import { closeSync, fstatSync, lutimesSync, openSync, readSync, symlinkSync, unlinkSync } from "node:fs";
+import {
+  closeSync,
+  fstatSync,
+  lutimesSync,
+  openSync,
+  readSync,
+  symlinkSync,
+  unlinkSync,
+} from "node:fs";
 import { join } from "node:path";
 import { cleanUpSync, namesInSync, tryLstat } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";

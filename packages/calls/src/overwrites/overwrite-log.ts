@@ -1,6 +1,14 @@
 // Reads and writes the overwrite logs of a session, in the format of `native/overwrites.h`. A log is named by
 // a hash of its path, and has four 64-bit numbers per note.
-import { closeSync, fstatSync, mkdirSync, openSync, readFileSync, readSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  readSync,
+  writeSync,
+} from "node:fs";
 import { hostname } from "node:os";
 import { statOf } from "@acme/runs/write";
 import { systemErrorCode } from "@acme/runtime/files";

@@ -1,6 +1,13 @@
 // The public API of maps, re-exported by the package's index.
 
-export { FileOverwrittenError, JobFileSharedError, getTaskContext, ScriptEditedError, StaleOutputError, type TaskContext } from "@acme/calls";
+export {
+  FileOverwrittenError,
+  getTaskContext,
+  JobFileSharedError,
+  ScriptEditedError,
+  StaleOutputError,
+  type TaskContext,
+} from "@acme/calls";
 export type { TypedArray } from "@acme/hdf5";
 export type { ContainerFields, ResultShape, StackedResults, TableFormat } from "@acme/runs";
 export {

@@ -42,6 +42,8 @@ export interface OutputHistory {
   readonly writers: { readonly attempt: Attempt; readonly how: Output[1] }[];
 }
 
+export const damageReason = "another call wrote to a file that it read back";
+
 const none: readonly never[] = [];
 
 export class Observations {

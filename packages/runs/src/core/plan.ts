@@ -21,6 +21,7 @@ import { type Acceptance, type FileGroup, isListedAtStart, keyOf } from "./depen
 import type { Difference } from "./difference.js";
 import { hasSameContent, isAbsent } from "./file-versions.js";
 import { taskIdAt } from "./match-calls.js";
+import { damageReason } from "./observations.js";
 import type { StaleOutput } from "./observed-lines.js";
 import type { CallsByReason, CurrentState, DesiredState, Plan, ResultInfo } from "./plan-types.js";
 import { computedUnder, inPlace, isRestorable, subjectOf } from "./restorable.js";
@@ -247,7 +248,7 @@ class Planner {
     // If the journal overstates the result's revision, later plans could not detect a change.
     const hiddenChange = revision < computedUnder(result) ? findings[0]?.reason : undefined;
     const isDamaged = this.#current.evidence.observations.isDamaged(id, computedUnder(result));
-    const damage = isDamaged ? "another call wrote to a file that it read back" : undefined;
+    const damage = isDamaged ? damageReason : undefined;
     const reason = redo.has(id)
       ? "asked for"
       : overwritten

@@ -137,7 +137,7 @@ export function stackText(error: Error, maxLines: number = messageLimits.stackLi
   const head = `${error.name}: ${error.message}`;
   // Omit the stack of acme's own errors, since it contains no user code.
   const { code } = error as { code?: unknown };
-  if (isAcmeError(error) || /^(?:COMMAND_|PYTHON_CRASHED)/.test(String(code))) return head;
+  if (isAcmeError(error) || workerErrorCode.test(String(code))) return head;
   const lines = (stack.includes(error.message) ? stack : `${head}\n${stack}`).split("\n");
   // The frames that called the function are the same for every call and do not help its author.
   const firstInternalFrame = lines.findIndex((line) => internalFramePattern.test(line));
@@ -145,6 +145,8 @@ export function stackText(error: Error, maxLines: number = messageLimits.stackLi
     .slice(0, Math.min(firstInternalFrame < 0 ? lines.length : firstInternalFrame, maxLines))
     .join("\n");
 }
+
+const workerErrorCode = /^(?:COMMAND_|PYTHON_CRASHED|FILE_OVERWRITTEN|JOB_FILE_SHARED)/;
 
 const internalFunctions =
   "runEach|callOnce|(?:un)?timed|withTimeLimit|runInterruptibly|resultArrays|(?:TaskCalls|ResultFiles)\\.#?\\w+";

@@ -18,6 +18,8 @@ interface StoredShellRun {
   hasResults(): Promise<boolean>;
   /** The numbers of the calls whose results are valid under the accepted plan. */
   doneCalls(): Promise<Set<number>>;
+  /** The name and message of the last error of each call that has failed, by the call's number. */
+  errors(): Promise<Map<number, string>>;
 }
 
 /** @internal Returns undefined if there is no readable run. Any error is reported later, when the map is computed. */
@@ -38,6 +40,10 @@ export async function storedShellRun(
     async doneCalls() {
       const calls = await (await RunState.load(storedRun)).calls();
       return new Set(calls.flatMap(({ id, result }) => (result === undefined ? [] : id)));
+    },
+    async errors() {
+      const calls = await (await RunState.load(storedRun)).calls();
+      return new Map(calls.flatMap(({ id, failure }) => (failure ? [[id, failure.error]] : [])));
     },
     async calls() {
       const inputs = await restoreInputs(storedRun, { skipsCode: true }).catch(() => undefined);

@@ -11,6 +11,7 @@ import {
   type WatchRules,
 } from "@acme/calls";
 import {
+  damageReason,
   FileRecord,
   type FileStamp,
   firstOf,
@@ -44,7 +45,12 @@ import { listNearby, nearbyRoots } from "../rerun/nearby-files.js";
 import { entriesPerCall, expectedGap, isObservationOn, runsOnDask } from "../rerun/observation.js";
 import { runsStoredModules } from "../rerun/python-files.js";
 import { spellChoices } from "../rerun/refusal.js";
-import { ignoreExpressions, ignoreMatcher, inspectFiles, type RunFiles } from "../rerun/run-files.js";
+import {
+  ignoreExpressions,
+  ignoreMatcher,
+  inspectFiles,
+  type RunFiles,
+} from "../rerun/run-files.js";
 import type { MapSettings } from "../rerun/settings.js";
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
@@ -333,8 +339,16 @@ export class SessionFiles {
             `some results are ${state} (${firstOf(reasonTexts(reasons, nameCalls), "; ")}): ` +
               `${option} computes them again`,
           ];
+    const damaged = [...this.#keyByTaskId(results)].flatMap(([id, result]) =>
+      evidence.observations.isDamaged(id, result.revision) ? id : [],
+    );
     return [
       ...this.#changedScriptWarnings(files),
+      ...warn(
+        "unreliable",
+        new Map(damaged.length > 0 ? [[damageReason, damaged]] : []),
+        "a resume",
+      ),
       ...warn("outdated", new Map([...blockingCode, ...blocking]), update),
       ...warn("doubtful", doubtful, redoDoubtful),
     ];
