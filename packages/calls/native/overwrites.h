@@ -15,6 +15,7 @@ typedef struct {
 typedef struct {
   uint64_t key;  // 0 if no note was written.
   Note note;
+  long position;  // The length of the log after the note.
   int fd;  // Closing it releases the process's locks on the file, so that waits for the change.
 } Change;
 
@@ -101,6 +102,7 @@ typedef struct {
   uint64_t key;
   long position;
   uint64_t content;
+  long began;
 } Mark;
 
 // `fd` gives the path, which a removal does not need.
@@ -112,7 +114,7 @@ static __attribute__((noinline)) void record_mark(Mark mark, int fd, const struc
   if (fd >= 0) add_place(&record, fd);
   add(&record, "", 1);
   add(&record, &mark.action, 1);
-  uint64_t numbers[] = {mark.key, mark.position, mark.content};
+  uint64_t numbers[] = {mark.key, mark.position, mark.content, mark.began};
   for (size_t at = 0; at < COUNT(numbers); at++) {
     add(&record, " ", 1);
     add(&record, hexadecimal(digits, numbers[at]), 16);
@@ -171,7 +173,7 @@ static void note_change(Change *change, ChangeKind kind, const struct stat *file
   // A file without a log is still its creator's. Deleting a large tree must not make a log per file.
   if ((is_own || removes) && use_log(key, NULL) == 0 &&
       (is_own || removal_logs++ >= MOST_REMOVAL_LOGS)) {
-    if (removes) record_mark((Mark){'d', key, 0, 0}, -1, file);
+    if (removes) record_mark((Mark){'d', key, 0}, -1, file);
     return;
   }
   change->key = key;
@@ -180,7 +182,8 @@ static void note_change(Change *change, ChangeKind kind, const struct stat *file
   // Moving a file passes its content on, as reading does.
   if (kind == MOVES)
     record_mark((Mark){'r', key, use_log(key, NULL), change->note.content}, change->fd, file);
-  record_mark((Mark){'d', key, use_log(key, &change->note), 0}, -1, file);
+  change->position = use_log(key, &change->note);
+  record_mark((Mark){'d', key, change->position}, -1, file);
 }
 
 static Change before_change(ChangeKind kind, int folder, const char *path) {
@@ -216,8 +219,9 @@ static void after_writing(const Change *change, int fd, const char *path) {
   uint64_t key = since && stat_at(fd, "", &file) && S_ISREG(file.st_mode) ? key_of(fd) : 0;
   if (key) {
     written_keys[key % COUNT(written_keys)] = key + since;
-    long position = use_log(key, change->key == key ? &change->note : NULL);
-    record_mark((Mark){'w', key, position, 0}, fd, &file);
+    int has_note = change->key == key && change->position > 0;
+    long position = use_log(key, has_note ? &change->note : NULL);
+    record_mark((Mark){'w', key, position, 0, has_note ? change->position : position}, fd, &file);
   }
   errno = saved;
 }

@@ -83,12 +83,16 @@ export class FileOverwrittenError extends AcmeError {
   /** Relative to the working directory if it is below it. */
   readonly path: string;
 
-  constructor(path: string) {
+  /** @param isCertain - false if only other calls have found the file overwritten */
+  constructor(path: string, isCertain = true) {
+    const cause = isCertain
+      ? "another call had overwritten it in between"
+      : "other calls write it at the same time";
     super(
       (spell) =>
-        `the call wrote ${path} and read it back, but another call had overwritten it in between: give ` +
-        "each call a file or folder of its own, named after its input. If " +
-        `calls share this file on purpose, name it in ${spell("ignore", "--ignore")}`,
+        `the call wrote ${path} and read it back, but ${cause}: give each call a file or folder of its ` +
+        "own, named after its input. If calls share this file on purpose, name it in " +
+        spell("ignore", "--ignore"),
     );
     this.path = path;
   }

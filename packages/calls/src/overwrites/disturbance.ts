@@ -9,7 +9,7 @@ import { ancestorsOf, normalizePath } from "../observe/path-uses.js";
 import { type FileRecord, parseRecords } from "../observe/record-file.js";
 import type { UserFiles } from "../observe/user-files.js";
 import { type FileStep, fillsCache, jobPathTest, leftAndFound } from "./core/file-steps.js";
-import { findOverwrite, readBacks, writeName } from "./core/read-back.js";
+import { findOverwrite, type Overwrite, type ReadBack, readBacks, writeName } from "./core/read-back.js";
 import { parseMark } from "./marks.js";
 import { hostHash, type OverwriteLogs } from "./overwrite-log.js";
 
@@ -61,19 +61,28 @@ class DisturbanceCheck {
     const readBack = [
       ...new Set(pairs.flatMap(({ write }) => (write.position > 0 ? writeName(write) : []))),
     ].slice(0, overwriteLimits.storedWrites);
+    const { logs } = this.#rules;
     const passing = new Set<string>();
     for (const pair of pairs) {
-      const { key, path, position, device } = pair.write;
-      if (position === pair.read.position || passing.has(path)) continue;
-      const notes = this.#rules.logs.notes(key, position, pair.read.position);
-      const place = { host: hostHash(), isLocal: isOnLocalDisk(dirname(path), device) };
-      const overwrite = findOverwrite(pair, notes, place);
-      if (overwrite === undefined) continue;
-      if (this.#counts(path) && !fillsCache(this.#stepsWithoutLinks(), path))
-        return { error: new FileOverwrittenError(this.#shown(path)), readBack, ...overwrite };
+      const { key, path } = pair.write;
+      if (passing.has(path)) continue;
+      const overwrite = this.#overwriteIn(pair);
+      if (overwrite === undefined && !logs.hasRace(key)) continue;
       passing.add(path);
+      if (!this.#counts(path) || fillsCache(this.#stepsWithoutLinks(), path)) continue;
+      if (overwrite?.isRace) logs.setRace(key);
+      const error = new FileOverwrittenError(this.#shown(path), overwrite !== undefined);
+      return { error, readBack, damaged: overwrite?.damaged ?? [] };
     }
     return { error: undefined, readBack, damaged: [] };
+  }
+
+  #overwriteIn(pair: ReadBack): Overwrite | undefined {
+    const { key, path, began, device } = pair.write;
+    if (began === pair.read.position) return undefined;
+    const notes = this.#rules.logs.notes(key, began, pair.read.position);
+    const place = { host: hostHash(), isLocal: isOnLocalDisk(dirname(path), device) };
+    return findOverwrite(pair, notes, place);
   }
 
   jobFiles(jobId: string): Error | undefined {

@@ -4,14 +4,20 @@ import { realpathSync, type Stats } from "node:fs";
 import { statNow, tryLstat } from "@acme/runtime/files";
 import { overwriteLimits } from "../limits.js";
 import type { NodeRecord } from "../observe/node-record-list.js";
-import type { Mark, Note } from "./core/read-back.js";
-import { markText } from "./marks.js";
+import type { Note } from "./core/read-back.js";
+import { type MarkFields, markText } from "./marks.js";
 import { contentOf, hostHash, keyOf, type OverwriteLogs } from "./overwrite-log.js";
 
 interface LoggedFile {
   readonly path: string;
   readonly key: string;
   readonly stats: Stats;
+}
+
+/** A note, and the length of its log after it. */
+interface WrittenNote {
+  readonly note: Note;
+  readonly position: number;
 }
 
 /** All methods throw errors of the file system. */
@@ -33,7 +39,7 @@ export class NodeMarks {
 
   /** Notes what these changes will destroy. Returns the function to call when they have succeeded. */
   beforeChanges(changes: readonly NodeRecord[]): () => void {
-    const written: (readonly [path: string, note: Note | undefined])[] = [];
+    const written: (readonly [path: string, note: WrittenNote | undefined])[] = [];
     let removalsLeft: number = overwriteLimits.notedRemovals;
     for (const { kind, path, second = "" } of changes) {
       if (kind === "M") this.#remove(second, { isMoved: true });
@@ -58,36 +64,38 @@ export class NodeMarks {
     if (file === undefined) return;
     // Moving a file passes its content on, as reading does.
     if (isMoved) this.#markRead(file);
-    if (this.#note(file) === undefined) this.#mark("destroy", file, 0);
+    if (this.#note(file) === undefined) this.#mark(file, { action: "destroy", position: 0 });
     this.#writtenKeys.delete(file.key);
   }
 
   /** Returns undefined for a file of this thread's that has no log, and so is nobody else's. */
-  #note(file: LoggedFile): Note | undefined {
+  #note(file: LoggedFile): WrittenNote | undefined {
     const { path, key, stats } = file;
     if (this.#writtenKeys.has(key) && this.logs.length(key) === 0) return undefined;
     const content = contentOf(path);
     const note = { host: hostHash(), device: stats.dev, inode: stats.ino, content };
-    this.#mark("destroy", file, this.logs.append(key, note));
-    return note;
+    const position = this.logs.append(key, note);
+    this.#mark(file, { action: "destroy", position });
+    return { note, position };
   }
 
   /** The note is written again, since another call's whole write may have come in between. */
-  #markWrite(path: string, note: Note | undefined): void {
+  #markWrite(path: string, before: WrittenNote | undefined): void {
     const file = this.#loggedFile(path, statNow(path));
     if (file === undefined) return;
     if (this.#writtenKeys.size >= overwriteLimits.writtenKeys) this.#writtenKeys.clear();
     this.#writtenKeys.add(file.key);
-    this.#mark("write", file, note ? this.logs.append(file.key, note) : this.logs.length(file.key));
+    const position = before ? this.logs.append(file.key, before.note) : this.logs.length(file.key);
+    this.#mark(file, { action: "write", position, began: before?.position ?? position });
   }
 
   #markRead(file: LoggedFile): void {
     const position = this.logs.length(file.key);
-    if (position > 0) this.#mark("read", file, position, contentOf(file.path));
+    if (position > 0) this.#mark(file, { action: "read", position, content: contentOf(file.path) });
   }
 
-  #mark(action: Mark["action"], file: LoggedFile, position: number, content = 0n): void {
-    const second = markText({ action, key: file.key, position, content });
+  #mark(file: LoggedFile, fields: Pick<MarkFields, "action" | "position"> & Partial<MarkFields>): void {
+    const second = markText({ key: file.key, content: 0n, began: 0, ...fields });
     this.#add({ kind: "H", path: file.path, version: file.stats, second });
   }
 }

@@ -119,6 +119,15 @@ export class OverwriteLogs {
     });
   }
 
+  /** Stores that calls have used a file in the same moment. */
+  setRace(key: string): void {
+    withFile(`${this.folder}/race-${key}`, "w", () => {});
+  }
+
+  hasRace(key: string): boolean {
+    return this.#read(`race-${key}`, () => true) ?? false;
+  }
+
   /** Stores which call has last written a path with its job's id in it. */
   setWriter(jobPath: string, call: number): void {
     withFile(`${this.folder}/job-${keyOf(jobPath)}`, "w", (file) => writeSync(file, `${call}`));

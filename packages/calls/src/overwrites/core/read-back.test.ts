@@ -6,7 +6,7 @@ const content = (bytes: number, hash: number) => (BigInt(bytes) << 32n) | BigInt
 const [a, b] = [content(1, 1), content(1, 2)];
 const file = { device: 1, inode: 7 };
 const mark = (action: Mark["action"], position: number, read = 0n, key = "k"): Mark => ({
-  ...{ ...file, action, position, key },
+  ...{ ...file, action, position, key, began: position },
   ...{ path: "/p/tmp.txt", content: read },
 });
 const note = (destroyed: bigint, other: Partial<Note> = {}): Note => ({
@@ -32,7 +32,7 @@ test("a call does not read back another file, one that it has yet to write, or o
 });
 
 test("other content is an overwrite", () => {
-  expect(judge([note(a), note(b)], b)).toEqual({ damaged: [] });
+  expect(judge([note(a), note(b)], b)).toEqual({ isRace: false, damaged: [] });
 });
 
 test("use in turn, and equal content, are none", () => {
@@ -48,5 +48,18 @@ test("the same path is another file in a private folder, and on another node's o
 
 test("a call that was still writing may have damaged the other's content", () => {
   const empty = note(content(0, 0));
-  expect(judge([empty, empty], a)).toEqual({ damaged: ["k:5", "k:6"] });
+  expect(judge([empty, empty], a)).toEqual({ isRace: true, damaged: ["k:5", "k:6"] });
+});
+
+test("a call's own second note is no overwrite, but another's before it is a race", () => {
+  const place = { host: 1, isLocal: true };
+  const writeUntil = (position: number) => ({
+    write: { ...mark("write", position), began: 1 },
+    read: mark("read", position, b),
+  });
+  expect(findOverwrite(writeUntil(2), [note(a)], place)).toBeUndefined();
+  expect(findOverwrite(writeUntil(3), [note(a), note(a)], place)).toEqual({
+    isRace: true,
+    damaged: ["k:2"],
+  });
 });

@@ -32,6 +32,8 @@ export interface Mark extends FileIdentity {
   readonly position: number;
   /** What was read. */
   readonly content: Content;
+  /** The position at which a write began. If that is earlier, the note before `position` is its own. */
+  readonly began: number;
 }
 
 export interface ReadBack {
@@ -61,12 +63,14 @@ export interface Overwrite {
    * opened the file. They cannot notice that themselves.
    */
   readonly damaged: readonly string[];
+  /** Whether the calls used the file in the same moment. The order of its log then proves nothing. */
+  readonly isRace: boolean;
 }
 
 /**
  * Returns undefined if the call has read what it wrote.
  *
- * @param notes - those from the position of the write up to that of the read
+ * @param notes - those from the beginning of the write up to the read
  * @param place - this host, and whether the file is on a disk of its own
  */
 export function findOverwrite(
@@ -77,11 +81,16 @@ export function findOverwrite(
   // One path can name several files, as /tmp does on two nodes, or in two jobs with a private /tmp.
   const isOfFile = ({ host, device, inode }: Note) =>
     host === place.host ? device === write.device && inode === write.inode : !place.isLocal;
-  const own = notes.find(isOfFile)?.content;
-  if (own === undefined || own === read.content) return undefined;
-  const wasWriting = own >> 32n < read.content >> 32n;
-  const names = notes.flatMap((note, at) =>
-    isOfFile(note) ? writeName({ key: write.key, position: write.position + at + 1 }) : [],
+  const hasOwnNote = write.began < write.position;
+  const others = notes
+    .map((note, at) => ({ ...note, key: write.key, position: write.began + at + 1 }))
+    .filter((note) => isOfFile(note) && !(hasOwnNote && note.position === write.position));
+  const isCrossed = others.some(
+    ({ position, content }) => position < write.position && content !== read.content,
   );
-  return { damaged: wasWriting ? names : [] };
+  const own = others.find(({ position }) => position > write.position)?.content ?? read.content;
+  if (own === read.content && !isCrossed) return undefined;
+  const [ownBytes, readBytes] = [own >> 32n, read.content >> 32n];
+  const isRace = isCrossed || ownBytes === 0n || readBytes === 0n;
+  return { isRace, damaged: isRace || ownBytes < readBytes ? others.map(writeName) : [] };
 }

@@ -1,0 +1,60 @@
+// Calls that disturb each other through a file fail, in real workers. They take turns by marker files.
+import fs from "node:fs";
+import { Client, command, LocalCluster, ParallelMap } from "@acme/acme";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { TestFolder } from "../cluster-processes/processes.js";
+
+const root = new TestFolder();
+let client: Client;
+beforeAll(async () => {
+  const cluster = await LocalCluster.start({ nWorkers: 1, threadsPerWorker: 2 });
+  client = await Client.connect(cluster, { closesCluster: true });
+});
+afterAll(async () => {
+  await client.close();
+  root[Symbol.dispose]();
+});
+
+let folderCount = 0;
+
+/** Returns the errors of two calls, which get their number and their common folder. */
+async function errorsOf(fn: (i: number, folder: string) => unknown): Promise<string[]> {
+  const folder = root.file(`${++folderCount}`);
+  fs.mkdirSync(folder);
+  const failures = await new ParallelMap(fn, [0, 1], folder)
+    .compute({ client, outputDir: `${folder}-out` })
+    .then(
+      () => [],
+      (error: { failures: { index: number; error: Error }[] }) => error.failures,
+    );
+  return failures.map(({ index, error }) => `${index} ${error.message.replace(`${folder}/`, "")}`);
+}
+
+const overwritten = [expect.stringMatching(/^0 the call wrote .*tmp\.txt and read it back/)];
+
+it.for([
+  ["overwrites", "echo $1 > tmp.txt", overwritten],
+  ["replaces", "echo $1 > $1.part; mv $1.part tmp.txt", overwritten],
+  ["removes and makes", "rm -f tmp.txt; echo $1 > tmp.txt", overwritten],
+  ["repeats", "echo same > tmp.txt", []],
+  ["appends to", "echo $1 >> tmp.txt", []],
+] as const)("a program that %s another call's file", async ([, write, expected]) => {
+  const script = `cd $2; after() { until [ -e $1 ]; do sleep 0.02; done; }
+    [ $1 = 0 ] || after wrote0; ${write}; touch wrote$1; after wrote1; cat tmp.txt`;
+  const program = command(["sh", "-c", script, "sh", "{0}", "{1}"]);
+  expect(await errorsOf(program)).toEqual(expected);
+});
+
+it("a JavaScript function that overwrites another call's file", async () => {
+  const errors = await errorsOf(async (i, folder) => {
+    const after = async (name: string) => {
+      while (!fs.existsSync(`${folder}/${name}`)) await new Promise((go) => setTimeout(go, 20));
+    };
+    if (i === 1) await after("wrote0");
+    fs.writeFileSync(`${folder}/tmp.txt`, `${i}`);
+    fs.writeFileSync(`${folder}/wrote${i}`, "");
+    await after("wrote1");
+    return fs.promises.readFile(`${folder}/tmp.txt`, "utf8");
+  });
+  expect(errors).toEqual(overwritten);
+});
