@@ -3,6 +3,7 @@ import fs from "node:fs";
 import { Client, command, LocalCluster, ParallelMap } from "@acme/acme";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { TestFolder } from "../cluster-processes/processes.js";
+import { firstInCi } from "../soak-mode.js";
 
 const root = new TestFolder();
 let client: Client;
@@ -32,16 +33,19 @@ async function errorsOf(fn: (i: number, folder: string) => unknown): Promise<str
 
 const overwritten = [expect.stringMatching(/^0 the call wrote .*tmp\.txt and read it back/)];
 
-it.for([
-  ["overwrites", "echo $1 > tmp.txt", overwritten],
-  ["replaces", "echo $1 > $1.part; mv $1.part tmp.txt", overwritten],
-  ["removes and makes", "rm -f tmp.txt; echo $1 > tmp.txt", overwritten],
-  ["repeats", "echo same > tmp.txt", []],
-  ["appends to", "echo $1 >> tmp.txt", []],
-] as const)("a program that %s another call's file", async ([, write, expected]) => {
+it.for(
+  firstInCi([
+    ["overwrites", "echo $1 > tmp.txt", overwritten],
+    ["replaces", "echo $1 > $1.part; mv $1.part tmp.txt", overwritten],
+    ["removes and makes", "rm -f tmp.txt; echo $1 > tmp.txt", overwritten],
+    ["repeats", "echo same > tmp.txt", []],
+    ["appends to", "echo $1 >> tmp.txt", []],
+  ] as const),
+)("a program that %s another call's file", async ([, write, expected]) => {
   const script = `cd $2; after() { until [ -e $1 ]; do sleep 0.02; done; }
     [ $1 = 0 ] || after wrote0; ${write}; touch wrote$1; after wrote1; cat tmp.txt`;
-  const program = command(["sh", "-c", script, "sh", "{0}", "{1}"]);
+  fs.writeFileSync(root.file("turns.sh"), script);
+  const program = command("sh", [root.file("turns.sh"), "{0}", "{1}"]);
   expect(await errorsOf(program)).toEqual(expected);
 });
 

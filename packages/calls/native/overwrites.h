@@ -1,6 +1,6 @@
 // The part of observe.c that notes in a file's overwrite log what a program is about to destroy, and
-// records how long that log is at each write and read. `src/overwrites/overwrite-log.ts` does the
-// same for JavaScript, and `src/overwrites/core/read-back.ts` explains the scheme.
+// records how long that log is at each write and read. `overwrites/node-marks.ts` does the
+// same for JavaScript, and `core/read-back.ts` beside it explains the scheme.
 //
 // The link beside the record file leads to the folder of the logs. Its modification time is the
 // age limit: no call of the session can have written an older file.

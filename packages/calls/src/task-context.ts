@@ -7,7 +7,7 @@ import type { HeldArrays } from "@acme/python";
 import type { CallUsage } from "@acme/runs";
 import type { Dependency } from "@acme/runs/write";
 import { callStorage, runningTask } from "@acme/runtime/task";
-import type { OverwriteLogs } from "./overwrites/overwrite-log.js";
+import type { OverwriteLogs } from "./observe/overwrites/overwrite-log.js";
 import { seed31Of, seedOf, seedSourceFromKey } from "./seeds.js";
 
 /** Information about the running call; see {@link getTaskContext}. */

@@ -19,11 +19,11 @@ import { type CallPathContext, type FilePattern, fillPatterns } from "../command
 import { StaleOutputError, VariableLostError } from "../errors.js";
 import { type FileActivity, outputOf } from "../observe/file-activity.js";
 import { type NodeRecorder, nodeRecorder } from "../observe/node-records.js";
+import type { Disturbance } from "../observe/overwrites/disturbance.js";
+import type { OverwriteLogs } from "../observe/overwrites/overwrite-log.js";
 import { ancestorsOf } from "../observe/path-uses.js";
 import { ProcessReads } from "../observe/process-reads.js";
 import { isUsersVariable } from "../observe/variables.js";
-import type { Disturbance } from "../overwrites/disturbance.js";
-import type { OverwriteLogs } from "../overwrites/overwrite-log.js";
 import type { CallFiles, CallRecords, ObservedFiles } from "../task-context.js";
 import { declaredOutputs, essentialOutputs, staleOutputsUsed } from "./call-outputs.js";
 import { commandLine, filesNamedBy } from "./call-paths.js";

@@ -21,15 +21,15 @@ import type { CommandSpec } from "../command/program-result.js";
 import { observerLimits } from "../limits.js";
 import { SeenFolders } from "../observe/current-state.js";
 import { type FileActivity, fileActivity } from "../observe/file-activity.js";
-import { findProgram, isChosenByPath, softwareVersion } from "../observe/software.js";
-import { UserFiles } from "../observe/user-files.js";
-import { isUsersVariable } from "../observe/variables.js";
 import {
   type Disturbance,
   type DisturbanceRules,
   findDisturbance,
-} from "../overwrites/disturbance.js";
-import { OverwriteLogs } from "../overwrites/overwrite-log.js";
+} from "../observe/overwrites/disturbance.js";
+import { OverwriteLogs } from "../observe/overwrites/overwrite-log.js";
+import { findProgram, isChosenByPath, softwareVersion } from "../observe/software.js";
+import { UserFiles } from "../observe/user-files.js";
+import { isUsersVariable } from "../observe/variables.js";
 import type { CallRecords } from "../task-context.js";
 
 /** The settings for observing the calls of a plan. */

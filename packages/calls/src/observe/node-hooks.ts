@@ -3,7 +3,6 @@
 import { syncBuiltinESMExports } from "node:module";
 import { listenToReads } from "@acme/runs/write";
 import { runningTask } from "@acme/runtime/task";
-import { NodeMarks } from "../overwrites/node-marks.js";
 import { callerFinder } from "./node-callers.js";
 import { hookArguments, hookTimeZone } from "./node-context.js";
 import { hookFs } from "./node-fs.js";
@@ -13,6 +12,7 @@ import { hasUsersCode } from "./node-packages.js";
 import { Recording } from "./node-recording.js";
 import { type NodeRecorder, nodeRecorder, provideNodeRecorder } from "./node-records.js";
 import { hookVariables } from "./node-variables.js";
+import { NodeMarks } from "./overwrites/node-marks.js";
 
 /** Does nothing outside an executor, or in one that is already observed. */
 export function observeExecutor(): void {

@@ -1,8 +1,8 @@
 // Decides whether a use is recorded now, and whether it belongs to a call or to the time outside calls.
 import { nodeObserverLimits } from "../limits.js";
-import type { NodeMarks } from "../overwrites/node-marks.js";
 import type { Caller } from "./node-callers.js";
 import { type NodeRecord, RecordList } from "./node-record-list.js";
+import type { NodeMarks } from "./overwrites/node-marks.js";
 
 export class Recording {
   /** Whether the running code is acme's own, or Node's on behalf of an operation that is already recorded. */

@@ -1,6 +1,6 @@
 // Gives access to the records of what JavaScript functions use in an executor. It loads none of the hooks
 // that make them, so executors that run only programs or Python functions pay nothing.
-import type { OverwriteLogs } from "../overwrites/overwrite-log.js";
+import type { OverwriteLogs } from "./overwrites/overwrite-log.js";
 
 /**
  * Modules (`C`), packages (`I`) and addons (`G addon`) are recorded only once in an executor. If that

@@ -3,9 +3,9 @@ import { realpathSync } from "node:fs";
 import { hasSameSizeAndTime, stampFrom, stampOf } from "@acme/runs/write";
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
-import type { OverwriteLogs } from "../overwrites/overwrite-log.js";
 import type { CallRecords } from "../task-context.js";
 import { checkProgram, type ObserverLibrary, observerLibrary } from "./observer-library.js";
+import type { OverwriteLogs } from "./overwrites/overwrite-log.js";
 import { gapRecord, parseRecords, RecordFile } from "./record-file.js";
 
 export const observationOff = "observation is turned off";

@@ -14,7 +14,7 @@ import { join } from "node:path";
 import { cleanUpSync, namesInSync, tryLstat } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
-import type { OverwriteLogs } from "../overwrites/overwrite-log.js";
+import type { OverwriteLogs } from "./overwrites/overwrite-log.js";
 
 export type FileStats = Readonly<Record<"size" | "mtimeMs" | "ino" | "ctimeMs" | "dev", number>>;
 

@@ -2,8 +2,8 @@
 // for programs.
 import { realpathSync, type Stats } from "node:fs";
 import { statNow, tryLstat } from "@acme/runtime/files";
-import { overwriteLimits } from "../limits.js";
-import type { NodeRecord } from "../observe/node-record-list.js";
+import { overwriteLimits } from "../../limits.js";
+import type { NodeRecord } from "../node-record-list.js";
 import type { Note } from "./core/read-back.js";
 import { type MarkFields, markText } from "./marks.js";
 import { contentOf, hostHash, keyOf, type OverwriteLogs } from "./overwrite-log.js";
@@ -94,7 +94,10 @@ export class NodeMarks {
     if (position > 0) this.#mark(file, { action: "read", position, content: contentOf(file.path) });
   }
 
-  #mark(file: LoggedFile, fields: Pick<MarkFields, "action" | "position"> & Partial<MarkFields>): void {
+  #mark(
+    file: LoggedFile,
+    fields: Pick<MarkFields, "action" | "position"> & Partial<MarkFields>,
+  ): void {
     const second = markText({ key: file.key, content: 0n, began: 0, ...fields });
     this.#add({ kind: "H", path: file.path, version: file.stats, second });
   }

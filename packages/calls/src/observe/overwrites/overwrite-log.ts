@@ -13,7 +13,7 @@ import { hostname } from "node:os";
 import { statOf } from "@acme/runs/write";
 import { systemErrorCode } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
-import { overwriteLimits } from "../limits.js";
+import { overwriteLimits } from "../../limits.js";
 import type { Content, Note } from "./core/read-back.js";
 
 const noteBytes = 32;

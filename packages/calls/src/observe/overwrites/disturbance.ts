@@ -3,13 +3,19 @@ import { realpathSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { isOnLocalDisk } from "@acme/runtime/files";
 import { getOrInsert, orElse } from "@acme/runtime/values";
-import { FileOverwrittenError, JobFileSharedError } from "../errors.js";
-import { overwriteLimits } from "../limits.js";
-import { ancestorsOf, normalizePath } from "../observe/path-uses.js";
-import { type FileRecord, parseRecords } from "../observe/record-file.js";
-import type { UserFiles } from "../observe/user-files.js";
+import { FileOverwrittenError, JobFileSharedError } from "../../errors.js";
+import { overwriteLimits } from "../../limits.js";
+import { ancestorsOf, normalizePath } from "../path-uses.js";
+import { type FileRecord, parseRecords } from "../record-file.js";
+import type { UserFiles } from "../user-files.js";
 import { type FileStep, fillsCache, jobPathTest, leftAndFound } from "./core/file-steps.js";
-import { findOverwrite, type Overwrite, type ReadBack, readBacks, writeName } from "./core/read-back.js";
+import {
+  findOverwrite,
+  type Overwrite,
+  type ReadBack,
+  readBacks,
+  writeName,
+} from "./core/read-back.js";
 import { parseMark } from "./marks.js";
 import { hostHash, type OverwriteLogs } from "./overwrite-log.js";
 

@@ -1,6 +1,6 @@
 // Converts marks to and from records of the kind H. Their second string has the action's first letter, and
 // then the key, the position, the content and `began` in hexadecimal.
-import type { FileRecord } from "../observe/record-file.js";
+import type { FileRecord } from "../record-file.js";
 import type { Mark } from "./core/read-back.js";
 
 const actions: Readonly<Record<string, Mark["action"]>> = { w: "write", r: "read", d: "destroy" };
