@@ -34,7 +34,7 @@ async function errorsOf(fn: (i: number, folder: string) => unknown): Promise<str
 const overwritten = [expect.stringMatching(/^0 the call wrote .*tmp\.txt and read it back/)];
 
 it.for(
-  firstInCi([
+  firstInCi(1, [
     ["overwrites", "echo $1 > tmp.txt", overwritten],
     ["replaces", "echo $1 > $1.part; mv $1.part tmp.txt", overwritten],
     ["removes and makes", "rm -f tmp.txt; echo $1 > tmp.txt", overwritten],
