@@ -67,15 +67,11 @@ export class Recording {
     const { marks, period } = this;
     const reads = this.reads.splice(0);
     if (marks === undefined || reads.length + changes.length === 0) return undefined;
-    // Another call may overwrite a file while it is read, so reads are marked twice.
-    const markReads = () => {
-      for (const path of reads) this.quietly(() => marks.read(path));
-    };
-    markReads();
     const markChanges = this.quietly(() => marks.beforeChanges(changes));
     return () => {
       if (this.period !== period) return;
-      markReads();
+      // Another call may overwrite a file while it is read, so reads are marked afterwards.
+      for (const path of reads) this.quietly(() => marks.read(path));
       if (markChanges !== undefined) this.quietly(markChanges);
     };
   }

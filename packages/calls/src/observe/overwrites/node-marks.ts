@@ -1,7 +1,7 @@
 // Writes the notes and marks for the file operations of a JavaScript function, as `native/overwrites.h` does
 // for programs.
 import { realpathSync, type Stats } from "node:fs";
-import { statNow, tryLstat } from "@acme/runtime/files";
+import { statCached, statNow, tryLstat } from "@acme/runtime/files";
 import { overwriteLimits } from "../../limits.js";
 import type { NodeRecord } from "../node-record-list.js";
 import type { Note } from "./core/read-back.js";
@@ -33,7 +33,7 @@ export class NodeMarks {
   }
 
   read(path: string): void {
-    const file = this.#loggedFile(path, statNow(path));
+    const file = this.#loggedFile(path, statCached(path));
     if (file !== undefined) this.#markRead(file);
   }
 
@@ -81,7 +81,7 @@ export class NodeMarks {
 
   /** The note is written again, since another call's whole write may have come in between. */
   #markWrite(path: string, before: WrittenNote | undefined): void {
-    const file = this.#loggedFile(path, statNow(path));
+    const file = this.#loggedFile(path, statCached(path));
     if (file === undefined) return;
     if (this.#writtenKeys.size >= overwriteLimits.writtenKeys) this.#writtenKeys.clear();
     this.#writtenKeys.add(file.key);

@@ -2,6 +2,7 @@
 // a hash of its path, and has four 64-bit numbers per note.
 import {
   closeSync,
+  existsSync,
   fstatSync,
   mkdirSync,
   openSync,
@@ -11,7 +12,7 @@ import {
 } from "node:fs";
 import { hostname } from "node:os";
 import { statOf } from "@acme/runs/write";
-import { systemErrorCode } from "@acme/runtime/files";
+import { isOnLocalDisk, systemErrorCode } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { overwriteLimits } from "../../limits.js";
 import type { Content, Note } from "./core/read-back.js";
@@ -68,12 +69,15 @@ export class OverwriteLogs {
   readonly folder: string;
   /** No call of the session has written a file that is older. */
   readonly sinceMs: number;
+  readonly #isLocal: boolean;
 
   /** @param plannedMs - by the submitter's clock. The folder's age is by the file server's */
   constructor(folder: string, plannedMs: number) {
     this.folder = folder;
     this.makeFolder();
-    const startMs = Math.min(plannedMs, statOf(folder)?.birthtimeMs || plannedMs);
+    const stats = statOf(folder);
+    this.#isLocal = stats !== undefined && isOnLocalDisk(folder, stats.dev);
+    const startMs = Math.min(plannedMs, stats?.birthtimeMs || plannedMs);
     this.sinceMs = startMs - overwriteLimits.clockMarginMs;
   }
 
@@ -85,8 +89,8 @@ export class OverwriteLogs {
   /** Opens an entry, or returns undefined if it is missing. */
   #read<T>(name: string, use: (descriptor: number) => T): T | undefined {
     // Opening the folder makes NFS forget that it had no such entry.
-    withFile(this.folder, "r", () => {});
-    if (statOf(`${this.folder}/${name}`) === undefined) return undefined;
+    if (!this.#isLocal) withFile(this.folder, "r", () => {});
+    if (!existsSync(`${this.folder}/${name}`)) return undefined;
     try {
       return withFile(`${this.folder}/${name}`, "r", use);
     } catch (error) {
