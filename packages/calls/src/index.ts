@@ -46,7 +46,9 @@ export { textOf } from "./command/value-text.js";
 export {
   CallInterruptedError,
   CallTimeoutError,
+  FileOverwrittenError,
   isOutOfMemory,
+  JobFileSharedError,
   ScriptEditedError,
   StaleOutputError,
   VariableLostError,

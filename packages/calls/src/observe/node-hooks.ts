@@ -12,6 +12,7 @@ import { hasUsersCode } from "./node-packages.js";
 import { Recording } from "./node-recording.js";
 import { type NodeRecorder, nodeRecorder, provideNodeRecorder } from "./node-records.js";
 import { hookVariables } from "./node-variables.js";
+import { NodeMarks } from "./overwrites/node-marks.js";
 
 /** Does nothing outside an executor, or in one that is already observed. */
 export function observeExecutor(): void {
@@ -41,6 +42,7 @@ function installHooks(): NodeRecorder {
     isOn: () => recording.isOn,
     note: (path, second) => recording.add({ kind: "O", path, second }),
   });
+  let marks: NodeMarks | undefined;
   return {
     takeOutside() {
       modules.catchUp();
@@ -52,9 +54,10 @@ function installHooks(): NodeRecorder {
     endTask() {
       recording.isInTask = false;
     },
-    beginCall() {
+    beginCall(logs) {
       modules.catchUp();
-      recording.beginCall();
+      if (marks?.logs !== logs) marks = new NodeMarks(logs, (record) => recording.add(record));
+      recording.beginCall(marks);
     },
     endCall() {
       modules.catchUp();

@@ -2,6 +2,7 @@
 import { nodeObserverLimits } from "../limits.js";
 import type { Caller } from "./node-callers.js";
 import { type NodeRecord, RecordList } from "./node-record-list.js";
+import type { NodeMarks } from "./overwrites/node-marks.js";
 
 export class Recording {
   /** Whether the running code is acme's own, or Node's on behalf of an operation that is already recorded. */
@@ -9,6 +10,10 @@ export class Recording {
   isInTask = false;
   /** Changes whenever records begin to go to another list. */
   period = 0;
+  /** Set during a call. */
+  marks: NodeMarks | undefined;
+  /** The files that the operation which is about to run will read. */
+  readonly reads: string[] = [];
   #isInCall = false;
   #call: RecordList | undefined;
   #outside: RecordList | undefined;
@@ -57,6 +62,20 @@ export class Recording {
     };
   }
 
+  /** Writes the notes and marks before an operation, and returns the function for those after its success. */
+  beginMarks(changes: readonly NodeRecord[]): (() => void) | undefined {
+    const { marks, period } = this;
+    const reads = this.reads.splice(0);
+    if (marks === undefined || reads.length + changes.length === 0) return undefined;
+    const markChanges = this.quietly(() => marks.beforeChanges(changes));
+    return () => {
+      if (this.period !== period) return;
+      // Another call may overwrite a file while it is read, so reads are marked afterwards.
+      for (const path of reads) this.quietly(() => marks.read(path));
+      if (markChanges !== undefined) this.quietly(markChanges);
+    };
+  }
+
   #endPeriod(): void {
     this.period += 1;
     if (this.#pending.size === 0) return;
@@ -71,8 +90,9 @@ export class Recording {
     return text;
   }
 
-  beginCall(): void {
+  beginCall(marks?: NodeMarks): void {
     this.#endPeriod();
+    this.marks = marks;
     this.#isInCall = true;
   }
 
@@ -80,6 +100,7 @@ export class Recording {
     this.#endPeriod();
     const text = this.#call?.text ?? "";
     this.#call = undefined;
+    this.marks = undefined;
     this.#isInCall = false;
     return text;
   }
