@@ -19,6 +19,10 @@ export const meanings: Readonly<Record<string, string>> = {
   LEXICAL_THIS: "An arrow function uses the `this` of the code around it, which cannot be sent.",
   SUPER: "The function uses `super`. Export its class from a module and wrap the call.",
   UNRESOLVED: "The function uses a variable whose value cannot be found.",
+  SET_UP_LEFT_BEHIND:
+    "The program has changed a module or library that the function uses, and workers cannot repeat that.",
+  CHANGES_VARIABLE:
+    "Calls pass values to each other or to the program through a variable, of which each worker has a copy.",
   USER_GLOBAL: "The function uses a global that your program defined and workers do not have.",
   EVAL: "The function calls `eval()`, so the variables that it uses are unknown.",
   LIVE_OBJECT: "A value belongs to this process, such as a socket. Create it inside the function.",

@@ -3,6 +3,8 @@
 export const callLimits = Object.freeze({
   /** Only an executor's first calls of a function are watched for draws, so that tiny calls stay fast. */
   callsWithWatchedGenerators: 20,
+  /** A generator with this many large numbers has a table, as the 624 of a Mersenne Twister. */
+  twisterNumbers: 600,
   /** How long a cancelled call may keep running before its worker terminates it, plus a margin. */
   cancelledMs: 750,
   /**

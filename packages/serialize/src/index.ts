@@ -64,6 +64,8 @@ export { type StoredModules, useStoredModules } from "./load/stored-modules.js";
 export type { ModuleEvent } from "./load/watch-hooks.js";
 export { hasReceivedCode, type ModuleWatch, watchModules } from "./load/watch-modules.js";
 export { isPromise, type MaybePromise } from "./maybe-promise.js";
+export { applySetUp } from "./set-up/apply-set-up.js";
+export { findSetUp } from "./set-up/find-set-up.js";
 export {
   FunctionShipError,
   type FunctionWarning,

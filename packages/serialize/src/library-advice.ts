@@ -33,5 +33,6 @@ export function adviceFor(
   const moveAdvice =
     `move '${name}' into a module of its own, export it there and import it here, so that each ` +
     "worker creates its own";
+  if (isInLibrary && hint?.includes("perWorker")) return `${moveAdvice}; or ${hint}`;
   return isInLibrary || hint === undefined ? moveAdvice : `${hint}; or ${moveAdvice}`;
 }

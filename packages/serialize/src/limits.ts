@@ -18,6 +18,15 @@ export const serializeLimits = {
   inspectedArrayLength: 1000,
   /** How many functions and objects are searched for random generators, the nearest first. */
   searchedForGenerators: 100,
+  /** How many frames of the stack are searched for the program that starts a map. */
+  programFrames: 50,
+  /** How many values, and how many members of each, are searched for what a function can reach. */
+  searchedValues: 20_000,
+  searchedMembers: 500,
+  /** How many of the user's functions are searched for what one statement changes. */
+  searchedFunctions: 200,
+  /** How many calls deep a library's function is searched for an assignment. */
+  librarySetUpDepth: 2,
   /** How much of a generator's state is compared. A Mersenne Twister has 625 numbers. */
   generatorStateNumbers: 2_000,
   /** Captured data beyond this draws a warning: it belongs in an argument or a scatter. */

@@ -13,6 +13,8 @@ export type ShipErrorCode =
   | "SUPER"
   | "UNRESOLVED"
   | "USER_GLOBAL"
+  | "SET_UP_LEFT_BEHIND"
+  | "CHANGES_VARIABLE"
   | "EVAL"
   | "LIVE_OBJECT"
   | "UNIQUE_SYMBOL"

@@ -47,6 +47,11 @@ function hasAdvanced(before: readonly number[], after: readonly number[], counts
   const changed = before.flatMap((one, at) =>
     Object.is(one, after[at]) ? [] : { from: one, by: (after[at] as number) - one },
   );
+  // A Mersenne Twister mostly moves only the index into its table of large numbers.
+  const largeCount = before.filter(
+    (one) => Number.isInteger(one) && Math.abs(one) > 2 ** 20,
+  ).length;
+  if (largeCount >= callLimits.twisterNumbers && changed.length > 0) return true;
   if (changed.every(({ from }) => from === 0)) return false;
   return changed.some(({ by }) => counts || !Number.isInteger(by) || Math.abs(by) > 1);
 }

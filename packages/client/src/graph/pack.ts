@@ -5,6 +5,7 @@ import {
   type EncodedTemplate,
   encodeItems,
   encodeTemplate,
+  type FunctionWarning,
   item,
   Snapshot,
   type StoredModules,
@@ -82,8 +83,17 @@ async function packOnce(calls: CallsToPack, context: PackContext): Promise<Packi
   const warnings = [...template.warnings];
   for (const packed of packedArgs)
     if (packed.warnings.length > 0) warnings.push(...packed.warnings);
-  return { template, packedArgs, warnings, waitFor: [...names.waitFor, ...waitFor] };
+  const setUp = context.snapshot?.setUp;
+  return {
+    ...{ template, packedArgs, waitFor: [...names.waitFor, ...waitFor] },
+    warnings: setUp ? warnings.filter(({ code }) => !isSettled(code, setUp.length > 0)) : warnings,
+  };
 }
+
+/** The search for a map's set-up has carried over, refused or cleared what these warnings are about. */
+const isSettled = (code: FunctionWarning["code"], hasSteps: boolean): boolean =>
+  ["ASSIGNS_CAPTURE", "SHARED_MEMORY", "USER_GLOBAL"].includes(code) ||
+  (code === "CHANGED_MODULE" && hasSteps);
 
 async function getTemplate(calls: CallsToPack, context: PackContext): Promise<TemplateAttempt> {
   const arity = calls.callArgs[0]?.length ?? 0;

@@ -272,7 +272,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   ): Promise<unknown> {
     const { debug = false, dryRun: wantsDryRun = false, ...options } = normalizeOptions(rawOptions);
     // Snapshot the inputs before the first `await`, after which the caller may modify them.
-    const definition = { ...this.#buildDefinition(options), isHere: debug };
+    const definition = { ...this.#buildDefinition(options, undefined, debug), isHere: debug };
     const run = new MapRun<unknown, Output>(definition);
     if (wantsDryRun && !options.resume?.plan) {
       standardError.write(`acme: ${dryRunText(await dryRun(definition))}\n`);
@@ -404,9 +404,13 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   }
 
   /** Builds the map's definition from a snapshot of its current inputs and options. */
-  #buildDefinition(rawOptions: WithPerCall<ComputeMapOptions>, resumeContext?: ResumeContext) {
+  #buildDefinition(
+    rawOptions: WithPerCall<ComputeMapOptions>,
+    resumeContext?: ResumeContext,
+    isHere = false,
+  ) {
     const fn = this.#fn;
-    const snapshot = snapshotInputs(fn, this.#inputs);
+    const snapshot = snapshotInputs(fn, this.#inputs, isHere);
     const resumed =
       this.#earlierRun &&
       resumedOptions(this.#earlierRun.options, rawOptions, resumeContext, snapshot.requests);

@@ -14,6 +14,7 @@ import { recordTsxSender } from "../load/typescript.js";
 import { LruMap } from "../lru-map.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import { areVersions, checkVersions } from "../modules/versions.js";
+import { applySetUp, assertNoOtherSetUp } from "../set-up/apply-set-up.js";
 import { FunctionShipError } from "../ship-error.js";
 import { areClasses, registerClass, type SentClasses } from "../values/classes.js";
 import type { DecodeOptions } from "../values/decode.js";
@@ -46,6 +47,10 @@ interface Layout {
   fn: LoadedFunction | undefined;
   /** The frames of the template's `setUp` function, until it has returned. */
   setUp: readonly Uint8Array[] | undefined;
+  /** Identifies the program's set-up; empty if a map has none, and undefined for other calls. */
+  readonly stepsKey: string | undefined;
+  /** Whether that set-up has yet to run. */
+  needsSteps: boolean;
 }
 
 type ArgumentSource = { readonly item: number } | { readonly value: unknown };
@@ -76,10 +81,18 @@ export function decodeCall(
   options: DecodeOptions = {},
 ): MaybePromise<DecodedCall> {
   const layout = readLayout(templateFrames);
+  if (layout.stepsKey !== undefined) assertNoOtherSetUp(layout.stepsKey);
   if (layout.setUp !== undefined) {
     return loadFunction(layout.setUp).then((setUp) => {
       setUp();
       layout.setUp = undefined;
+      return decodeCall(templateFrames, itemFrames, options);
+    });
+  }
+  if (layout.needsSteps) {
+    return loadAndCache(layout, options).then(async (fn) => {
+      await applySetUp(fn, layout.stepsKey);
+      layout.needsSteps = false;
       return decodeCall(templateFrames, itemFrames, options);
     });
   }
@@ -99,7 +112,8 @@ function readLayout(frames: readonly Uint8Array[]): Layout {
     if (!Array.isArray(parts) || typeof parts[0] !== "string" || typeof parts[1] !== "number") {
       throw badDocument("its header is not that of a call template");
     }
-    const [, , , versions = [], classes = [], loaders, stored, setUp] = parts as unknown[];
+    const [, , , versions = [], classes = [], loaders, stored, setUp, stepsKey = ""] =
+      parts as unknown[];
     if (!areVersions(versions) || !areClasses(classes)) {
       throw badDocument("its header has an invalid list of modules or classes");
     }
@@ -107,6 +121,7 @@ function readLayout(frames: readonly Uint8Array[]): Layout {
     // Checked once per template. A rejected template is not cached, so it is checked again next time.
     checkVersions(versions);
     if (Array.isArray(loaders) && loaders.includes("tsx")) recordTsxSender();
+    const isMap = Array.isArray(setUp) && setUp.length > 0;
     const argumentsStart = 1 + parts[1];
     const argumentFrames = frames.slice(argumentsStart);
     layout = {
@@ -117,7 +132,9 @@ function readLayout(frames: readonly Uint8Array[]): Layout {
       classes,
       recipe: buildRecipe(argumentFrames),
       fn: undefined,
-      setUp: Array.isArray(setUp) ? setUp : undefined,
+      setUp: isMap ? setUp : undefined,
+      stepsKey: isMap ? String(stepsKey) : undefined,
+      needsSteps: stepsKey !== "",
     };
     layouts.set(header, layout);
   }

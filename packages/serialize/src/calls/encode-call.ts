@@ -61,11 +61,13 @@ export async function encodeTemplate(
   const functionPromise = packFunction(template.fn, options);
   const classesPromise = encodeClasses();
   const { stored, setUp } = template;
-  if (argsKey === undefined || stored !== undefined || setUp !== undefined) {
+  const steps = options.snapshot?.setUp ?? [];
+  if (argsKey === undefined || stored !== undefined || setUp !== undefined || steps.length > 0) {
     const sharedPromise = encodeShared(template.args, options);
     return joinParts(...(await Promise.all([functionPromise, sharedPromise, classesPromise])), {
       stored,
       setUp: setUp && (await packFunction(setUp)),
+      stepsKey: steps.length === 0 ? "" : hashFrames((await encodeValue(steps, options)).frames),
     });
   }
   const [packed, classes] = await Promise.all([functionPromise, classesPromise]);
@@ -106,14 +108,18 @@ async function encodeShared(args: readonly unknown[], options: EncodeOptions): P
   return { ...encoder.finish(warnings, root), count: args.length, sources };
 }
 
+interface HeaderParts {
+  readonly stored?: StoredModules | undefined;
+  readonly setUp?: PackedFunction | undefined;
+  /** Identifies the program's set-up, which is packed with the function. */
+  readonly stepsKey?: string;
+}
+
 function joinParts(
   packed: PackedFunction,
   shared: SharedPart,
   classes: SentClasses,
-  {
-    stored,
-    setUp,
-  }: { stored?: StoredModules | undefined; setUp?: PackedFunction | undefined } = {},
+  { stored, setUp, stepsKey = "" }: HeaderParts = {},
 ): EncodedTemplate {
   // Put these in the header, which is decoded once, whereas the arguments are decoded for every task.
   const extra = [
@@ -122,6 +128,7 @@ function joinParts(
     usesTsx() ? ["tsx"] : [],
     stored ? sentModules(stored) : [],
     setUp?.frames ?? [],
+    stepsKey,
   ];
   while (extra.at(-1)?.length === 0) extra.pop();
   const header = packHeader([packed.hash, packed.frames.length, shared.count, ...extra]);

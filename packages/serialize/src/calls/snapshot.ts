@@ -47,6 +47,8 @@ interface BufferUsage {
  * ```
  */
 export class Snapshot {
+  /** The steps from `findSetUp`, which are packed with every function that is packed from this snapshot. */
+  setUp: readonly object[] | undefined;
   readonly #isKeptByReference: (value: object) => boolean;
   #descriptions = new WeakMap<object, MaybePromise<Description | undefined>>();
   /** Functions that have been found but not yet described. */

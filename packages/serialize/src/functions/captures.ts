@@ -22,7 +22,7 @@ import type { FunctionShipError } from "../ship-error.js";
 import { type ImportRecord, shippedNames } from "../values/document.js";
 import type { FreeVariables } from "./free-variables.js";
 import { importRecord } from "./imports.js";
-import { assertUnmodified, isTooLarge, recreationInitializer } from "./recreated-constants.js";
+import { isTooLarge, recreationInitializer, setUpStatements } from "./recreated-constants.js";
 
 /** A captured variable and its current value. */
 export interface CapturedValue {
@@ -39,7 +39,11 @@ export interface Captures {
   readonly imports: ImportRecord[];
   readonly values: CapturedValue[];
   /** Constants that the receiver recreates from their initialisers. */
-  readonly recreated: { readonly name: string; readonly initialiser: AnyNode }[];
+  readonly recreated: {
+    readonly name: string;
+    readonly initialiser: AnyNode;
+    readonly statements: readonly AnyNode[];
+  }[];
   /** Names the loader of the other process must provide, such as `require`. */
   readonly provided: string[];
 }
@@ -54,10 +58,21 @@ interface CaptureQuery extends ReachedFunction {
   readonly captures: Captures;
 }
 
+/** The imports of functions that were rebuilt from source, in which they look like variables. */
+export const receivedImports = new WeakMap<object, readonly ImportRecord[]>();
+
 /** Resolves every free name. */
-export function resolveCaptures(reached: ReachedFunction, free: FreeVariables): Captures {
-  const captures: Captures = { imports: [], values: [], recreated: [], provided: [] };
-  for (const name of free.names) resolveName(name, { ...reached, free, captures });
+export function resolveCaptures(
+  reached: ReachedFunction,
+  free: FreeVariables,
+  fn?: object,
+): Captures {
+  const imports = (fn && receivedImports.get(fn)) ?? [];
+  const captures: Captures = { imports: [...imports], values: [], recreated: [], provided: [] };
+  for (const name of free.names) {
+    if (!imports.some(({ local }) => local === name))
+      resolveName(name, { ...reached, free, captures });
+  }
   return captures;
 }
 
@@ -114,7 +129,7 @@ function resolveUnscoped(name: string, query: CaptureQuery): void {
     query.captures.provided.push(name);
     return;
   }
-  if (isProgramGlobal(name)) {
+  if (isProgramGlobal(name) && !setUpGlobals.has(name)) {
     throw unsendableError(
       query,
       "USER_GLOBAL",
@@ -130,6 +145,9 @@ function resolveUnscoped(name: string, query: CaptureQuery): void {
     `declare or import '${name}' in the module of the function`,
   );
 }
+
+/** The program's globals that the set-up of a map defines on workers. */
+export const setUpGlobals = new Set<string>();
 
 /** Whether this program defined the global, in which case other processes lack it. */
 export const isProgramGlobal = (name: string): boolean =>
@@ -160,8 +178,8 @@ function captureValue(
   }
   const initialiser = isConstant ? recreationInitializer(value, binding) : undefined;
   if (initialiser !== undefined) {
-    if (isTooLarge(value)) assertUnmodified(name, initialiser, query);
-    captures.recreated.push({ name, initialiser });
+    const statements = isTooLarge(value) ? setUpStatements(name, initialiser, query) : [];
+    captures.recreated.push({ name, initialiser, statements });
     return;
   }
   const isModule =

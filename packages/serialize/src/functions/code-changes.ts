@@ -96,6 +96,8 @@ export function codeChanges(
   const newVersion = { ...unpackDocument(now[0]), frames: now };
   if (oldVersion.plain || newVersion.plain) return [];
   const files = [...editedFiles(oldVersion, newVersion)].map((path) => `${path} was edited`);
+  if (setUpText(oldVersion) !== setUpText(newVersion))
+    files.push("the set-up before the map changed");
   const [oldTask, newTask] = [findTaskNode(oldVersion), findTaskNode(newVersion)];
   if (oldTask?.[1] !== tag.source || newTask?.[1] !== tag.source) return files;
   const [{ text }, { text: newText }] = [oldTask[2] as SourceRecord, newTask[2] as SourceRecord];
@@ -109,6 +111,11 @@ export function codeChanges(
     ...changedCaptures.map(([name]) => `the captured variable '${name}' has a different value`),
     ...files,
   ];
+}
+
+function setUpText(version: UnpackedVersion): string {
+  const entries = version.functions.map((at) => version.table[at] as Node);
+  return canonicalText(version, entries.find((node) => node[1] === tag.setUp) ?? null);
 }
 
 /** Returns the node of the task function, unwrapping bound functions. */

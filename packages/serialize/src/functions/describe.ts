@@ -25,6 +25,13 @@ import { sourceCode } from "./source-code.js";
 /** Replaces a function's captured values in its description, for example with snapshot copies. */
 type CaptureMapper = (values: readonly unknown[]) => readonly unknown[];
 
+const givenDescriptions = new WeakMap<object, Description>();
+
+/** Makes a function stand for source that has no function in this process. */
+export function describeAs(target: object, description: Description): void {
+  givenDescriptions.set(target, description);
+}
+
 /** Describes a function or class reached by `path`. */
 export function describeFunction(
   target: object,
@@ -38,6 +45,8 @@ export function describeFunction(
       path,
     });
   }
+  const given = givenDescriptions.get(target);
+  if (given !== undefined) return mapCaptures(given, mapValues);
   const name = functionName(target);
   const imported = importedName(target);
   if (imported !== undefined) {

@@ -119,7 +119,7 @@ export function moduleWarnings(located: LocatedFunction, isImported: boolean): F
 const acmePackagesUrl = new URL("../../../", import.meta.url).href;
 
 /** Installed packages manage their own state and are skipped. This includes acme, whose functions every map sends. */
-const isInstalled = (url: string): boolean =>
+export const isInstalled = (url: string): boolean =>
   url.includes("/node_modules/") ||
   (url.startsWith(acmePackagesUrl) && url.includes("/dist/bundle/"));
 

@@ -4,7 +4,7 @@
 
 import { realpathSync } from "node:fs";
 import { createRequire } from "node:module";
-import { orElse } from "@acme/runtime/values";
+import { getOrInsert, orElse } from "@acme/runtime/values";
 import { functionName } from "../inspect/inspector.js";
 import type { LocatedFunction } from "../inspect/located-function.js";
 import {
@@ -81,7 +81,7 @@ function patternPath(pattern: AnyNode, local: string): string[] | undefined {
   return undefined;
 }
 
-type ModuleCall = Omit<ImportRecord, "local">;
+export type ModuleCall = Omit<ImportRecord, "local">;
 
 const interops: Readonly<Record<string, Interop>> = {
   __toESM: "esbuild",
@@ -92,7 +92,7 @@ const interops: Readonly<Record<string, Interop>> = {
 };
 
 /** Recognises an initialiser that loads a module; anything else is an ordinary value. */
-function moduleCall(node: AnyNode): ModuleCall | undefined {
+export function moduleCall(node: AnyNode): ModuleCall | undefined {
   if (node.type === "AwaitExpression") {
     const call = moduleCall(node.argument);
     return call?.kind === "import" ? call : undefined;
@@ -193,11 +193,13 @@ const mainFileCache = new Map<string, string>();
 
 /** True for the program's main module: importing it elsewhere would run the program again. */
 function isMainFile(path: string): boolean {
+  const main = mainFile();
+  return main !== undefined && (path === main || resolvedPath(path) === main);
+}
+
+export function mainFile(): string | undefined {
   const entryPath = process.argv[1];
-  if (entryPath === undefined) return false;
-  const main = mainFileCache.get(entryPath) ?? findMain(entryPath);
-  mainFileCache.set(entryPath, main);
-  return path === main || resolvedPath(path) === main;
+  return entryPath && getOrInsert(mainFileCache, entryPath, () => findMain(entryPath));
 }
 
 function findMain(entryPath: string): string {

@@ -7,7 +7,7 @@ import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import { FunctionShipError, type FunctionWarning } from "../ship-error.js";
-import { hashFrames } from "../values/document.js";
+import { hashFrames, mark, tag } from "../values/document.js";
 import { GraphEncoder } from "../values/encode.js";
 import { getSendMode, optionsVersion } from "./function-options.js";
 import { createWarning } from "./function-warnings.js";
@@ -66,7 +66,8 @@ export async function packFunction(
   fn: (...args: never[]) => unknown,
   options: PackOptions = {},
 ): Promise<PackedFunction> {
-  return getCachedPacking(fn) ?? (await packParts(fn, options)).packed;
+  const cached = options.snapshot?.setUp?.length ? undefined : getCachedPacking(fn);
+  return cached ?? (await packParts(fn, options)).packed;
 }
 
 /**
@@ -115,6 +116,8 @@ interface WrittenTask extends Pick<PackedFunction, "frames" | "refs"> {
 function writeTask(fn: object, options: PackOptions): MaybePromise<WrittenTask> {
   const encoder = new GraphEncoder(options);
   const root = encoder.functionNode(fn);
+  const steps = (options.snapshot?.setUp ?? []).map((step) => encoder.functionNode(step));
+  if (steps.length > 0) encoder.addEntry([mark, tag.setUp, steps]);
   return whenReady(writeFunctions(encoder, options), ({ warnings, functions }) => {
     writeModules(encoder);
     const encoded = encoder.finish(warnings, root);

@@ -8,6 +8,7 @@ import {
 } from "../inspect/located-function.js";
 import { type AnyNode, childrenOf, type Declaration } from "../inspect/syntax.js";
 import { serializeLimits } from "../limits.js";
+import { chainOf } from "../set-up/uses.js";
 import { importedName, perWorkerFactory } from "./function-options.js";
 
 /** Values that were found to hold too many functions. */
@@ -74,14 +75,28 @@ function hasTooManyFunctions(root: object): boolean {
   return false;
 }
 
-/** Throws if the program may have modified a library instance, because recreating it would lose the changes. */
-export function assertUnmodified(
+/**
+ * Returns the statements that set up a library instance before the function, such as `math.import(...)`.
+ *
+ * @throws if the program may have modified it elsewhere, because recreating it would lose those changes
+ */
+export function setUpStatements(
   name: string,
   { start, end }: AnyNode,
   reached: ReachedFunction,
-): void {
+): AnyNode[] {
   const { around, script } = reached.located;
-  if (around[0] !== undefined && !mayBeMutated(around[0], name)) return;
+  const block = around.findLast((node) => node.start <= start && end <= node.end);
+  const statements = (block ? childrenOf(block) : []).filter(
+    (node) =>
+      node.type === "ExpressionStatement" &&
+      node.expression.type === "CallExpression" &&
+      chainOf(node.expression)?.root === name &&
+      node.start > end &&
+      node.end <= reached.located.start,
+  );
+  if (around[0] !== undefined && !containsMutation(around[0], name, [], statements))
+    return statements;
   const sourceText = script.source.slice(start, end).replace(/\s+/g, " ");
   throw unsendableError(
     reached,
@@ -93,23 +108,20 @@ export function assertUnmodified(
   );
 }
 
-const mutationCache = new WeakMap<AnyNode, Map<string, boolean>>();
-
 /**
- * Whether the program may have mutated a constant: by a call whose result is unused, such as
- * `math.import(...)`, by an assignment, or by passing it to a function.
+ * Whether the program may have mutated a constant: by a call whose result is unused, by an assignment, or by
+ * passing it to a function.
  */
-function mayBeMutated(program: AnyNode, name: string): boolean {
-  const resultsByName = mutationCache.get(program) ?? new Map<string, boolean>();
-  const result = resultsByName.get(name) ?? containsMutation(program, name, []);
-  mutationCache.set(program, resultsByName.set(name, result));
-  return result;
-}
-
-function containsMutation(node: AnyNode, name: string, ancestors: readonly AnyNode[]): boolean {
+function containsMutation(
+  node: AnyNode,
+  name: string,
+  ancestors: readonly AnyNode[],
+  skipped: readonly AnyNode[],
+): boolean {
+  if (skipped.includes(node)) return false;
   if (node.type === "Identifier" && node.name === name) return isMutatingUse(node, ancestors);
   const inner = [...ancestors, node];
-  return childrenOf(node).some((child) => containsMutation(child, name, inner));
+  return childrenOf(node).some((child) => containsMutation(child, name, inner, skipped));
 }
 
 function isMutatingUse(identifier: AnyNode, ancestors: readonly AnyNode[]): boolean {

@@ -49,7 +49,7 @@ export function sourceCode(reached: ReachedFunction, name: string, fn?: object):
   const free = freeVariables(node, strict);
   rejectContextUse(reached, parsed, free);
   const self = free.outerThis.length === 0 ? undefined : capturedThis(reached, node, fn);
-  const captures = resolveCaptures(reached, free);
+  const captures = resolveCaptures(reached, free, fn);
   if (self !== undefined) captures.values.push(self);
   const parent = superClassRange(node);
   if (parent !== undefined) {

@@ -40,6 +40,7 @@ export interface EncodeOptions extends WalkOptions {
 
 /** The parts of a snapshot that the encoder uses. */
 interface SnapshotFunctions extends NonNullable<WalkOptions["snapshot"]> {
+  readonly setUp?: readonly object[] | undefined;
   /** Returns undefined if the function is not in the snapshot or could not be described. */
   descriptionOf(target: object): MaybePromise<Description | undefined>;
 }
@@ -264,10 +265,16 @@ function writeCaptures(
     const sentValue = shared === undefined ? value : sharedHolder(encoder, shared, value);
     encoder.encodeInto(captured as never, at, sentValue, [...currentPath, { phrase }]);
   }
-  for (const { name, initialiser } of captures.recreated) {
+  for (const { name, initialiser, statements } of captures.recreated) {
     const path = [...currentPath, { phrase: `initialiser of '${name}'` }];
-    const initializerText = located.script.source.slice(initialiser.start, initialiser.end);
-    const initializerFunction = { ...located, text: `() => (${initializerText}\n)` };
+    const [made, ...changes] = [initialiser, ...statements].map(({ start, end }) =>
+      located.script.source.slice(start, end),
+    );
+    const text =
+      changes.length === 0
+        ? `() => (${made}\n)`
+        : `() => { const ${name} = ${made};\n${changes.join(";\n")};\nreturn ${name}; }`;
+    const initializerFunction = { ...located, text };
     const code = sourceCode({ located: initializerFunction, path: describePath(path) }, "");
     const innerCaptures: unknown[] = [];
     const source = [mark, tag.source, code.record, innerCaptures, null, null];

@@ -3,6 +3,7 @@
 // JavaScript has no standard generator, so one is recognized by its code: a function without parameters that
 // does a generator's arithmetic. Its state is the numbers in its variables, and in `this` if it uses that.
 import { types } from "node:util";
+import { orElse } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { isNativeText } from "./builtins.js";
 import { functionName, inspectFunction, valueIn } from "./inspector.js";
@@ -25,10 +26,17 @@ interface Reached {
   readonly key?: string;
   /** The words of the code that has led here. Only members with such names are followed. */
   readonly words: ReadonlySet<string>;
+  /** Whether its name, or that of the member that has led here, suggests a generator. It is searched first. */
+  readonly isLikely?: boolean;
 }
 
 const arithmetic = />>>|Math\.(?:imul|sin)\(|[*%]\s*(?:0x[\da-f]{4,}|\d{5,})|\d{5,}n?\s*\*/i;
-const seeding = /[^\w$](?:(?:re|set_?|init_?)?seed|srand|setState|reset|init)\s*\(/i;
+const seeding =
+  /[^\w$](?:(?:re|set_?|init_?)?seed|srand|setState|reset|init)\s*\(|\.config\w*\(\s*\{[^}]*seed/i;
+/** Libraries bury their generators deep, but under names like these. */
+const telling = /rand|rng|twister|mersenne/i;
+
+export const looksLikeGenerator = (text: string): boolean => arithmetic.test(text);
 
 const textOf = (fn: object): string => Function.prototype.toString.call(fn);
 const wordsOf = (text: string): Set<string> => new Set(text.match(/[A-Za-z_$][\w$]*/g));
@@ -41,19 +49,25 @@ export function findGenerators(fn: object, args: readonly unknown[] = []): Found
   const queue: Reached[] = [fn, ...args].map((value, at) => {
     return { name: at === 0 ? "the function" : "an argument", value, words };
   });
+  if (!isNativeText(textOf(Math.random)))
+    queue.push({ name: "Math.random", value: Math.random, words });
   const seen = new Set<unknown>();
   const found: (FoundGenerator & { readonly variables: readonly string[] })[] = [];
   let otherCode = "";
-  for (const one of queue) {
+  const likely: Reached[] = [];
+  const add = (...found: Reached[]) => {
+    for (const one of found) (one.isLikely ? likely : queue).push(one);
+  };
+  for (let one = queue.shift(); one !== undefined; one = likely.shift() ?? queue.shift()) {
     const { value, holder } = one;
     if (!isInspectable(value) || seen.has(value)) continue;
     if (seen.add(value).size > serializeLimits.searchedForGenerators) break;
     const text = typeof value === "function" ? textOf(value) : "";
-    queue.push(...membersOf(value, one));
+    add(...membersOf(value, one));
     if (text === "" || text.startsWith("class")) continue;
     if (isNativeText(text)) {
       const bound = functionName(value).startsWith("bound ") && inspectFunction(value).bound;
-      if (bound) queue.push({ ...one, value: bound.target, holder: Object(bound.self) as object });
+      if (bound) add({ ...one, value: bound.target, holder: Object(bound.self) as object });
       continue;
     }
     const own = wordsOf(text);
@@ -66,9 +80,11 @@ export function findGenerators(fn: object, args: readonly unknown[] = []): Found
       found.push({ name: one.name, owner: self ?? value, counts, state, variables: names });
       if (value !== fn) continue;
     } else otherCode += `${text.slice(text.indexOf("("))}\n`;
-    for (const [name, next] of variables)
-      queue.push({ name: value === fn ? name : extended(one.name, name), value: next, words: own });
-    if (self !== undefined) queue.push(...membersOf(self, { ...one, words: own }));
+    for (const [key, next] of variables) {
+      const name = value === fn ? key : extended(one.name, key);
+      add({ name, value: next, words: own, isLikely: telling.test(`${key} ${one.key}`) });
+    }
+    if (self !== undefined) add(...membersOf(self, { ...one, words: own }));
   }
   if (seeding.test(otherCode)) return [];
   const assigned = new Set(otherCode.match(/(?<!(?:const|let|var) |[.\w$])[\w$]+(?=\s*=[^=>])/g));
@@ -87,14 +103,23 @@ function isGenerator(fn: object, variables: ReadonlyMap<string, unknown>, key = 
   return !hasParameters && functions.some((one) => arithmetic.test(textOf(one)));
 }
 
-/** Getters are never run. An engine's `next` is often called by a function that gets it as an argument. */
-function* membersOf(holder: object, { name, words }: Reached): Generator<Reached> {
-  for (const word of [...words, "next"]) {
+/**
+ * Only a getter with a telling name is run, since a library may make its functions on first use. An engine's
+ * `next` is often called by a function that gets it as an argument.
+ */
+function* membersOf(holder: object, { name, words, key }: Reached): Generator<Reached> {
+  const isList = Array.isArray(holder) || ArrayBuffer.isView(holder);
+  const hidden = isList
+    ? []
+    : Object.keys(holder).filter((one) => /^_/.test(one) && telling.test(one));
+  for (const word of [...words, "next", ...hidden]) {
     let from: object | null = holder;
     while (isInspectable(from) && !Object.hasOwn(from, word)) from = Object.getPrototypeOf(from);
-    const value: unknown =
-      isInspectable(from) && Object.getOwnPropertyDescriptor(from, word)?.value;
-    if (isInspectable(value)) yield { name, value, holder, key: word, words };
+    const value: unknown = telling.test(word)
+      ? orElse(() => Reflect.get(holder, word), undefined)
+      : isInspectable(from) && Object.getOwnPropertyDescriptor(from, word)?.value;
+    const isLikely = telling.test(`${word} ${key}`);
+    if (isInspectable(value)) yield { name, value, holder, key: word, words, isLikely };
   }
 }
 

@@ -133,7 +133,7 @@ function cacheScript(id: string, source: string): LoadedScript {
 }
 
 /** Returns the actual object behind an inspector handle. */
-function resolveHandle(remote: RemoteObject | undefined): unknown {
+export function resolveHandle(remote: RemoteObject | undefined): unknown {
   if (remote?.objectId === undefined) return toPrimitive(remote);
   sendCommand("Runtime.callFunctionOn", {
     objectId: remote.objectId,
@@ -287,7 +287,7 @@ interface ParsedScript {
 }
 
 /** The inspector's handle for a value. */
-interface RemoteObject {
+export interface RemoteObject {
   readonly objectId?: string;
   readonly value?: unknown;
   readonly description?: string;
@@ -305,7 +305,7 @@ let disableTimer: NodeJS.Timeout | undefined;
  *
  * @throws V8's error, or FunctionShipError if there is no inspector
  */
-function sendCommand<T>(method: string, parameters: object): T {
+export function sendCommand<T>(method: string, parameters: object): T {
   session ??= connect();
   let failure: Error | null = null;
   let response: object | undefined;
@@ -326,7 +326,7 @@ function sendCommand<T>(method: string, parameters: object): T {
  *
  * @param debuggerIdleMs - how much longer to keep it enabled, for callers that may need it again soon
  */
-function enableDebugger(debuggerIdleMs = 0): void {
+export function enableDebugger(debuggerIdleMs = 0): void {
   const wasDebugging = isDebugging;
   if (!wasDebugging) {
     // Enabling the debugger reports all live scripts again.
@@ -342,6 +342,16 @@ function enableDebugger(debuggerIdleMs = 0): void {
       if (disableTimer === undefined) stopDebugging();
     });
   }
+}
+
+export function listScripts(): ParsedScript[] {
+  enableDebugger();
+  return [...reportedScripts.values()];
+}
+
+/** Listens for the next event of this name. The session must be open. */
+export function onceEvent<T>(name: string, listener: (parameters: T) => void): void {
+  session?.once(name, ({ params }: { params: T }) => listener(params));
 }
 
 function stopDebugging(): void {

@@ -96,7 +96,7 @@ function positionToOffset(source: string, { line, column }: Position): number {
   return start + column;
 }
 
-function offsetToPosition(source: string, offset: number): Position {
+export function offsetToPosition(source: string, offset: number): Position {
   let line = 0;
   let start = 0;
   for (;;) {
@@ -132,7 +132,7 @@ function inlineMap(url: string): SourceMap | undefined {
   }
 }
 
-function locationText(script: LoadedScript, location: Position): string {
+export function locationText(script: LoadedScript, location: Position): string {
   const displayPosition = originalPosition(script, location) ?? location;
   const file = filePath(scriptUrl(script.url)) ?? (script.url || "<eval>");
   return `${file}:${displayPosition.line + 1}:${displayPosition.column + 1}`;

@@ -6,6 +6,7 @@ import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import { areVersions, checkVersions, matchesLocalFiles } from "../modules/versions.js";
+import { receivedSetUps, type SetUpStep } from "../set-up/apply-set-up.js";
 import { FunctionShipError } from "../ship-error.js";
 import {
   type DecodeOptions,
@@ -19,6 +20,7 @@ import {
   badDocument,
   type GraphDocument,
   hashFrames,
+  mark,
   type ReferenceRecord,
   type SourceRecord,
   tag,
@@ -74,10 +76,21 @@ function decode(frames: readonly Uint8Array[], options: ReadOptions): MaybePromi
   if (document.plain) return document.value;
   if (options.skipsCode) return new GraphDecoder(document, frames, options, () => Skipped).run();
   if (options.onlyData && document.functions.length > 0) throw unexpectedCodeError();
-  const run = () => new GraphDecoder(document, frames, options, makeFunction).run();
+  const run = () => {
+    const decoder = new GraphDecoder(document, frames, options, makeFunction);
+    const value = decoder.run();
+    const at = setUpIndex(document);
+    if (at === undefined) return value;
+    receivedSetUps.set(value as object, decoder.decode([mark, tag.ref, at]) as SetUpStep[]);
+    decoder.drain();
+    return value;
+  };
   if (document.functions.length === 0) return run();
   return whenReady(prepareFunctions(document), run);
 }
+
+const setUpIndex = ({ functions, table }: GraphDocument): number | undefined =>
+  functions.find((at) => (table[at] as readonly unknown[])[1] === tag.setUp);
 
 /** Options for loading a function. Captured buffers are always copied, because the function is cached. */
 export interface LoadOptions extends Pick<DecodeOptions, "resolveRef"> {
@@ -146,7 +159,10 @@ async function load(
 /** Loads the modules of all functions of a document. */
 function prepareFunctions(document: GraphDocument): MaybePromise<void> {
   const loads: (() => Promise<void>)[] = [];
-  for (const index of document.functions) {
+  const at = setUpIndex(document);
+  const steps = at === undefined ? [] : ((document.table[at] as unknown[])[2] as number[][]);
+  // The set-up comes first, since it has the program's imports in their order.
+  for (const index of new Set([...steps.map((ref) => ref[2] as number), ...document.functions])) {
     const node = document.table[index] as readonly unknown[];
     if (node[1] === tag.moduleRef) {
       const record = node[2] as ReferenceRecord;

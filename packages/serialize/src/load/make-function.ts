@@ -3,6 +3,7 @@
 import { createRequire } from "node:module";
 import { dirname } from "node:path";
 import { getOrInsert, totalBytes } from "@acme/runtime/values";
+import { receivedImports } from "../functions/captures.js";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { compileWithImports, importFrom, stripQuery } from "../modules/native-import.js";
@@ -40,6 +41,8 @@ export function makeFunction(decoder: GraphDecoder, index: number, node: unknown
     }
     case tag.perWorker:
       return perWorkerValue(decoder, node);
+    case tag.setUp:
+      return decoder.decode(node[2]);
     case tag.recreate: {
       const initialiser = decoder.decode(node[2]) as () => unknown;
       decoder.drain();
@@ -84,6 +87,7 @@ function makeSource(decoder: GraphDecoder, index: number, node: unknown[]): unkn
   };
   if (!record.isClass) {
     const created = withName(instance.make(), record.name);
+    receivedImports.set(created as object, record.imports);
     decoder.deferFill(() => {
       setCaptures(() => true);
       restoreProperties(decoder, created as object, node);
@@ -95,6 +99,7 @@ function makeSource(decoder: GraphDecoder, index: number, node: unknown[]): unkn
     setCaptures((name) => eager.has(name));
     decoder.drain();
     const created = withName(instance.make(), record.name);
+    receivedImports.set(created as object, record.imports);
     if (record.classId !== null)
       cacheReceivedClass(created as object, record.classId, totalBytes(decoder.frames));
     decoder.deferFill(() => {

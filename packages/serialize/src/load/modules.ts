@@ -181,7 +181,7 @@ function missingImportError(specifier: string, cause: Error): FunctionShipError 
 }
 
 /** Reproduces a compiler's CommonJS interop helper. */
-function withInterop(module: unknown, interop: Interop): unknown {
+export function withInterop(module: unknown, interop: Interop): unknown {
   if (interop === "none") return module;
   const isEsModule = Boolean((module as Namespace | null | undefined)?.__esModule);
   if (interop === "default") return isEsModule ? module : { default: module };

@@ -88,6 +88,8 @@ export const tag = {
   constructed: 32,
   /** [class name, data]: see temporal.ts. */
   temporal: 33,
+  /** [list of function nodes]: what must run before the document's function; see set-up/find-set-up.ts. */
+  setUp: 34,
 } as const;
 
 /** A node of a document: any plain msgpack value. */

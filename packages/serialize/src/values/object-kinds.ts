@@ -160,7 +160,28 @@ export function liveKind(value: object): LiveKind | undefined {
   if (value instanceof EventEmitter || value instanceof EventTarget || types.isExternal(value)) {
     return describeHandle(value);
   }
-  return undefined;
+  return !ArrayBuffer.isView(value) && isHandle(value) ? describeHandle(value) : undefined;
+}
+
+/** Where wasm-bindgen, Emscripten and TensorFlow.js note which of their memory an object stands for. */
+const pointerFields = ["__wbg_ptr", "$$", "dataId"];
+
+/** Whether an object stands for something outside the heap, which a copy of its properties would lack. */
+function isHandle(value: object): boolean {
+  const canBeFreed = () => ["free", "delete", "dispose"].some((name) => name in value);
+  if (pointerFields.some((name) => Object.hasOwn(value, name)) && canBeFreed()) return true;
+  return Object.getOwnPropertySymbols(value).some((key) => {
+    const held: unknown = Object.getOwnPropertyDescriptor(value, key)?.value;
+    if (typeof held !== "object" || held === null) return false;
+    const kind: unknown = Object.getPrototypeOf(held)?.constructor;
+    // A native class that is no global comes from an addon.
+    const isNative =
+      typeof kind === "function" && isNativeText(Function.prototype.toString.call(kind));
+    return (
+      types.isExternal(held) ||
+      (isNative && !(kind.name in globalThis) && !(kind.name in Intl) && !temporalType(held))
+    );
+  });
 }
 
 function isWeakRef(value: object): boolean {

@@ -31,6 +31,7 @@ import {
 } from "@acme/runs";
 import { getLogPacks } from "@acme/runs/write";
 import {
+  applySetUp,
   decodeError,
   decodeValue,
   isPromise,
@@ -258,6 +259,7 @@ async function buildCallable(
   stored: StoredModules | undefined,
 ): Promise<Pick<CallJob, "fn" | "prepare" | "python">> {
   const { fn, inputs, options, isHere } = definition;
+  if (isHere) await applySetUp(fn);
   const workerFunction = isHere
     ? fn
     : await wrapForTeam(fn, options.ranks, inputs.snapshot, stored);

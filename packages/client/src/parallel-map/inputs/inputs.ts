@@ -13,8 +13,8 @@ import {
 import { storageLimits } from "@acme/runs/limits";
 import { pluralize } from "@acme/runtime/text";
 import { isList, isPlainObject } from "@acme/runtime/values";
-import { type Parameter, parametersOf, Snapshot } from "@acme/serialize";
-import { requiredInputCount } from "../../command/command.js";
+import { findSetUp, type Parameter, parametersOf, Snapshot } from "@acme/serialize";
+import { commandSpec, requiredInputCount } from "../../command/command.js";
 import { RemoteValue } from "../../graph/references.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { getPythonInfo } from "../../python/python-function.js";
@@ -28,8 +28,9 @@ import { argumentName, parameterAt, parameterLabel, usesArguments } from "./para
  * values are copied when they are read.
  *
  * @param fn - the mapped function, whose captured variables are included
+ * @param isHere - whether the calls run in this process, so that nothing stays behind
  */
-export function snapshotInputs(fn: AnyFunction, inputs: Inputs): Inputs {
+export function snapshotInputs(fn: AnyFunction, inputs: Inputs, isHere = false): Inputs {
   const snapshot = new Snapshot((value) => value instanceof RemoteValue);
   // The constructor copied the lists, but only shallowly.
   const hasMutableValues = ({ values }: Column) => Array.isArray(values) && values.some(isMutable);
@@ -37,7 +38,14 @@ export function snapshotInputs(fn: AnyFunction, inputs: Inputs): Inputs {
     hasMutableValues(column) ? column.values : undefined,
   );
   const captured = getPythonInfo(fn) === undefined ? fn : undefined;
-  const copied = snapshot.take({ open: mutableLists, shared: inputs.shared, captured });
+  try {
+    if (captured && commandSpec(fn) === undefined)
+      snapshot.setUp = findSetUp(fn, [...inputs.shared, ...mutableLists]);
+  } catch (error) {
+    if (!isHere) throw error;
+  }
+  const { setUp } = snapshot;
+  const copied = snapshot.take({ open: mutableLists, shared: inputs.shared, captured, setUp });
   const columns = inputs.columns.map((column, at) => {
     const values = copied.open[at];
     return values === undefined ? column : { ...column, values, isOwn: values !== column.values };

@@ -1,0 +1,202 @@
+// What a program sets up before a map reaches the calls, or the map stops and says what stays behind.
+import { mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, it } from "vitest";
+import { firstInCi, itInSoak } from "../soak-mode.js";
+import { linkAcme, runProgram, writeProgram, writeProject } from "./fixtures/beside-loop.js";
+
+const folder = realpathSync(mkdtempSync(join(tmpdir(), "acme-set-up-")));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+const timeout = 120_000;
+
+linkAcme(folder);
+writeProject(folder, {
+  "node_modules/markup/package.json": '{ "name": "markup", "version": "1.0.0" }',
+  "node_modules/markup/index.js": `const settings = { tag: "p", marks: "" };
+    exports.use = (more) => { Object.assign(settings, more); };
+    exports.addMark = (mark) => { settings.marks += mark; };
+    exports.quoting = (mark) => { settings.quote = mark; };
+    exports.parse = (text) => settings.tag + settings.marks + (settings.quote ?? "") + text;
+    exports.writeOut = () => { require("fs").appendFileSync("written.txt", "x"); };
+    exports.log = { level: 1, info() {}, warn() {}, error() {}, setLevel(to) { this.level = to; } };`,
+  "setup.cjs": 'require("markup").use({ tag: "h1" }); globalThis.unit = "mm";',
+  "helper.cjs": 'const markup = require("markup"); markup.addMark("!"); exports.help = 1;',
+  "model.cjs": `const fs = require("fs");
+    const markup = require("markup");
+    const config = { rate: 1, deep: { bands: [1] } };
+    const stopWords = new Set();
+    const cache = new Map();
+    let scale = 1;
+    let ids = 0;
+    const atLoad = markup.parse("");
+    function setScale(to) { scale = to; }
+    function setUp(tag) { markup.use({ tag }); }
+    function pickScale() { scale = Math.random(); }
+    function prepare() { scale = 3; fs.writeFileSync("prepared.txt", ""); }
+    function fit(x) {
+      if (!cache.has(x)) cache.set(x, x);
+      return [cache.get(x) * scale * config.rate, config.deep.bands, [...stopWords], atLoad, markup.parse("")];
+    }
+    const nextId = () => ++ids;
+    module.exports = { config, stopWords, setScale, setUp, pickScale, prepare, fit, nextId };`,
+});
+
+const names = "{ config, stopWords, setScale, setUp, pickScale, prepare, fit, nextId }";
+const imports = `import markup from "markup"; import ${names} from "./model.cjs";`;
+const print = (call: string) => `console.log(JSON.stringify(await ${call}));`;
+let count = 0;
+
+function write(text: string, extension = "mjs"): string {
+  const name = `main-${count++}.${extension}`;
+  writeProgram(folder, name, text);
+  return name;
+}
+
+const manyKinds = `
+  const rate = Number("5");
+  config.rate = rate;
+  if (rate > 9) markup.addMark("never");
+  for (const word of ["a", "the"]) { stopWords.add(word); markup.addMark(word); }
+  const { deep } = config;
+  deep.bands.push(Math.min(7, Date.now()));
+  setScale(rate * 2);
+  setUp("h2");
+  markup.quoting("'");
+  markup.log.setLevel(process.stdout);
+  Array.prototype.last = function () { return this.at(-1); };
+  globalThis.offset = 3;
+  const f = (x) => [fit(x), [x].last() + offset, unit];
+  f(1);
+  markup.parse("used");`;
+const inMain = `async function main() { await null; ${print("mapOver(f, [1, 2])")} } main();`;
+
+describe.concurrent("a map equals the loop", { timeout }, () => {
+  const required = `const markup = require("markup"); const ${names} = require("./model.cjs");`;
+  it.for(
+    firstInCi<[string, string, string?]>(1, [
+      [
+        "with set-up of many kinds",
+        `import "./setup.cjs"; ${imports} ${manyKinds} ${print("mapOver(f, [1, 2])")}`,
+      ],
+      [
+        "in TypeScript",
+        `import "./setup.cjs"; ${imports} ${manyKinds} ${print("mapOver(f, [1, 2] as number[])")}`,
+        "mts",
+      ],
+      ["in CommonJS", `require("./setup.cjs"); ${required} ${manyKinds} ${inMain}`, "cjs"],
+      [
+        "in TypeScript compiled to CommonJS",
+        `import "./setup.cjs"; ${imports} ${manyKinds} ${inMain}`,
+        "cts",
+      ],
+      [
+        "with an imported function",
+        `${imports} setScale(4); config["rate"] = 2; ${print("mapOver(fit, [1])")}`,
+      ],
+      [
+        "with a named import that sets up",
+        `${imports} import { help } from "./helper.cjs"; ${print("mapOver(fit, [help])")}`,
+      ],
+      [
+        "with another set-up for each map on one cluster",
+        `${imports} import { Client, LocalCluster } from "@acme/acme";
+        const cluster = await LocalCluster.start({ nWorkers: 1 });
+        const client = await Client.connect(cluster);
+        for (const tag of ["a", "b"]) {
+          config.rate++; markup.use({ tag }); markup.addMark(tag); setScale(tag === "a" ? 2 : 3);
+          ${print("mapOver(fit, [1], { client, nWorkers: undefined, local: undefined })")}
+        }
+        await client.close(); await cluster.close();`,
+      ],
+      [
+        "with set-up in functions of the main file",
+        `${imports} function configure(rate) { config.rate = rate; console.error("set"); }
+        function mark(text) { markup.addMark(text); }
+        async function run(tag) { configure(7); mark("?"); markup.use({ tag }); ${print("mapOver(fit, [1])")} }
+        await run("x");`,
+      ],
+      [
+        "with caches, scratch variables and progress counters",
+        `let table, done = 0, sum = 0; const seen = new Map(); const shared = new Int32Array(new SharedArrayBuffer(8));
+        const f = (x) => {
+          table ??= [1, 2, 3]; if (!seen.has(x)) seen.set(x, x * 2); sum = 0; for (const one of table) sum += one;
+          if (++done % 100 === 0) console.error(done);
+          return sum + seen.get(x) + shared[0];
+        }; ${print("mapOver(f, [1, 2, 3])")}`,
+      ],
+    ]),
+  )("%s", async ([, text, extension], { expect }) => {
+    const name = write(text, extension);
+    const [loop, map] = [await runProgram(folder, name, "loop"), await runProgram(folder, name)];
+    expect(loop.exitCode, loop.stderr).toBe(0);
+    expect(map.stdout, map.stderr).toBe(loop.stdout);
+    expect(map.stderr).not.toMatch(/warning/i);
+  });
+});
+
+describe.concurrent("a map stops", { timeout }, () => {
+  it.for(
+    firstInCi<[string, string, RegExp]>(2, [
+      [
+        "for set-up that writes files",
+        "prepare(); await mapOver(fit, [1]);",
+        /prepare\(\).*writeFileSync.*import "\.\/setup\.js"/s,
+      ],
+      [
+        "for a running total",
+        "let total = 0; await mapOver((x) => (total += x), [1]);",
+        /changes 'total', and later calls/,
+      ],
+      [
+        "for set-up that comes out differently",
+        "pickScale(); await mapOver(fit, [1]);",
+        /after pickScale\(\), 'scale' has another value/,
+      ],
+      [
+        "for set-up from the clock",
+        "markup.use({ tag: Date.now() }); await mapOver(fit, [1]);",
+        /another value/,
+      ],
+      ["for a counter in a module", "await mapOver(() => nextId(), [1]);", /changes 'ids'/],
+      [
+        "for collected results",
+        "const out = []; await mapOver((x) => { out.push(x); }, [1]); console.log(out);",
+        /'out', which the program reads/,
+      ],
+      [
+        "for a best value",
+        "let best = 0; await mapOver((x) => { if (x > best) best = x; }, [1]); console.log(best);",
+        /'best', which the program reads/,
+      ],
+      [
+        "for a write to shared memory",
+        "const out = new Int32Array(new SharedArrayBuffer(8)); await mapOver((x) => Atomics.add(out, 0, x), [1]);",
+        /SharedArrayBuffer/,
+      ],
+    ]),
+  )("%s", async ([, text, message], { expect }) => {
+    const { exitCode, stderr } = await runProgram(folder, write(`${imports} ${text}`));
+    expect(stderr).toMatch(message);
+    expect(exitCode).toBe(1);
+  });
+});
+
+itInSoak("set-up counts as code, and a resumed run has it", { timeout: 2 * timeout }, async () => {
+  const run = (setUp: string, options = "") => {
+    const map = `mapOver((x) => fit(x)[0] + markup.parse(config.rate), [1, 2], { outputDir: "run", ${options} })`;
+    writeProgram(folder, "edited.mjs", `${imports} ${setUp} ${print(map)}`);
+    return runProgram(folder, "edited.mjs");
+  };
+  const setUp = 'config.rate = 2; setScale(5); markup.use({ tag: "a" });';
+  expect((await run(setUp)).stdout).toBe('["10a2","20a2"]');
+  const tried = await run(`\n${setUp} fit(9); markup.writeOut(); markup.log.setLevel(3);`);
+  expect(tried.stdout, tried.stderr).toBe('["10a2","20a2"]');
+  const edited = setUp.replace('"a"', '"b"');
+  expect((await run(edited)).stderr).toMatch(/the set-up before the map/);
+  expect((await run(edited, "resume: { update: true }")).stdout).toBe('["10b2","20b2"]');
+  const resume = `await ParallelMap.resume("run", { resume: { redo: [0, 1] } });
+    for (const call of [0, 1]) console.log(await (await readResults("run")).value(call));`;
+  const resumed = await runProgram(folder, write(resume));
+  expect(resumed.stdout, resumed.stderr).toBe("10b2\n20b2");
+});

@@ -1,0 +1,97 @@
+// Runs a set-up that has arrived with a function, once in a process, and checks that it has had the same effect.
+import { hash } from "node:crypto";
+import { inspect, types } from "node:util";
+import { FunctionShipError } from "../ship-error.js";
+import { Reach } from "./reach.js";
+
+export type SetUpStep = (tools: typeof stepTools) => Promise<void>;
+
+/** The set-up that came with each function. */
+export const receivedSetUps = new WeakMap<object, readonly SetUpStep[]>();
+
+let applied: { key: string; steps: readonly SetUpStep[]; done: Promise<void> } | undefined;
+
+/** The steps that have run in this process, which a map that a call starts needs too. */
+export const appliedSteps = (): readonly SetUpStep[] => applied?.steps ?? [];
+
+/**
+ * Runs the set-up that a function was received with, if it has one.
+ *
+ * @param key - identifies the set-up, which runs only once
+ * @throws FunctionShipError with code SET_UP_LEFT_BEHIND if it fails
+ * @example
+ * ```ts
+ * await applySetUp(await loadFunction(frames));
+ * ```
+ */
+export async function applySetUp(fn: object, key = "here"): Promise<void> {
+  const steps = receivedSetUps.get(fn);
+  if (steps === undefined) return;
+  if (applied?.key !== key || (key === "here" && applied.steps !== steps))
+    applied = { key, steps, done: runSteps(steps) };
+  await applied.done;
+}
+
+/** Set-up cannot be undone, so a map with another one needs a new executor. */
+export function assertNoOtherSetUp(key: string | undefined): void {
+  if (applied === undefined || applied.key === key) return;
+  throw new FunctionShipError("MODULE_OUTDATED", {
+    what: "this process has run the set-up of another map",
+    hint: "start this process again",
+  });
+}
+
+async function runSteps(steps: readonly SetUpStep[]): Promise<void> {
+  try {
+    for (const step of steps) await step(stepTools);
+  } catch (cause) {
+    throw new FunctionShipError("SET_UP_LEFT_BEHIND", {
+      what: `the program's set-up cannot be repeated on a worker: ${(cause as Error)?.message}`,
+      hint: 'move the set-up into a module and import that, as in import "./setup.js", or pass its values to the function as arguments',
+      cause,
+    });
+  }
+}
+
+export const stateDigest = (value: unknown): string =>
+  hash(
+    "sha256",
+    inspect(value, { depth: 6, maxArrayLength: null, maxStringLength: null, customInspect: false }),
+  );
+
+/** What the texts of steps call. Stored runs depend on these names. */
+const stepTools = {
+  refill(target: object, copy: object): void {
+    if (types.isTypedArray(target)) target.set(copy as never);
+    else if (types.isMap(target) || types.isSet(target)) {
+      target.clear();
+      for (const [key, value] of (copy as Map<unknown, unknown>).entries()) {
+        if (types.isMap(target)) target.set(key, value);
+        else target.add(key);
+      }
+    } else {
+      if (Array.isArray(target)) target.length = 0;
+      for (const key of Object.keys(target))
+        if (!Object.hasOwn(copy, key)) Reflect.deleteProperty(target, key);
+      Object.assign(target, copy);
+    }
+  },
+
+  /** Compares the variables that a function has assigned with those of the program. */
+  expectState(fn: object, statement: string, expected: readonly [string[], string][]): void {
+    const uses = [...new Reach([fn], new Set()).uses.values()].flat();
+    for (const [[root, ...path], digest] of expected) {
+      const digests = uses
+        .filter((use) => use.root === root && path.every((key, at) => use.path[at] === key))
+        .flatMap(({ values }) => (values.length > 0 ? stateDigest(values[path.length]) : []));
+      if (digests.length === 0 || digests.includes(digest)) continue;
+      const name = [root, ...path].join(".");
+      throw new Error(`after ${statement}, '${name}' has another value than in the program`);
+    }
+  },
+
+  expectGlobals(names: readonly string[]): void {
+    const missing = names.find((name) => !(name in globalThis));
+    if (missing !== undefined) throw new Error(`it does not define the global '${missing}'`);
+  },
+};

@@ -1,0 +1,259 @@
+// Decides what a statement changes of the modules, libraries and globals that a function can reach. It follows
+// calls into the user's own functions. A call of a library is judged by its name and by what its code assigns.
+import { EventEmitter } from "node:events";
+import { isBuiltin } from "node:module";
+import { importRecord } from "../functions/imports.js";
+import { isFunction } from "../inspect/syntax.js";
+import { serializeLimits } from "../limits.js";
+import type { ImportRecord } from "../values/document.js";
+import {
+  isCollection,
+  isObject,
+  isOwnFile,
+  type LiveCode,
+  type LiveFunction,
+  liveFunction,
+  member,
+  packageOf,
+  unbound,
+  urlOf,
+  valuesAlong,
+  variableOf,
+} from "./live-code.js";
+import type { Reach } from "./reach.js";
+import {
+  argumentsOf,
+  type Chain,
+  chainOf,
+  isDiscarded,
+  keyOf,
+  mutators,
+  runsAtOnce,
+  type Use,
+} from "./uses.js";
+
+export interface Change {
+  readonly code: LiveCode;
+  readonly use: Use;
+  /**
+   * - `property`, `content`: the chain leads to an assigned property, or to changed data;
+   * - `variable`: a module's own variable was assigned;
+   * - `call`: only running the code again gives the same change.
+   */
+  readonly kind: "property" | "content" | "variable" | "call";
+  readonly chain: Chain;
+  readonly value?: unknown;
+}
+
+const setUpName =
+  /^(?:(?:un|de)?register|(?:re)?set|use|extend|add|init|config|define|enable|disable|install|load|update|change|apply|override|import|mixin|plugin|createUnit|alias)(?![a-z])|^(?:setup|initiali[sz]e|configure|defaults?)$|[lL]ocale$|^seed/;
+/** These change a library even if their result is used. */
+const initializingName = /^(?:init|initiali[sz]e|configure|setup|register\w*)$|DefaultLocale$/;
+const actionName =
+  /^(?:write|append(?=File)|output|save|rm|remove(?=Sync|$)|unlink|empty(?=Dir)|rename|copy(?=File|Sync|$)|cp|move|truncate|exec(?=Sync|File)|spawn|fork|post|put|send|upload|insert|drop|exit|compute|detach|submit)(?![a-z])/;
+
+/** Settings of how much is printed never stop a map. */
+export const logSetting = /log_?level|verbos/i;
+const isLogger = (value: unknown): boolean =>
+  ["info", "warn", "error"].every((key) => typeof member(value, key) === "function");
+
+export function importOf(code: LiveCode, use: Use): ImportRecord | undefined {
+  const { binding, level } = variableOf(code, use);
+  return level === "parameter" ? undefined : binding && importRecord(use.root, binding, code.url);
+}
+
+/** Follows `const { defaults } = library` back to the import. */
+function withoutAlias(code: LiveCode, use: Use): Use {
+  const { binding, level } = variableOf(code, use);
+  const node = binding?.kind === "const" && level !== "local" ? binding.node : undefined;
+  if (node?.type !== "VariableDeclarator" || importOf(code, use)) return use;
+  const source = chainOf(node.init);
+  const property =
+    node.id.type === "ObjectPattern" &&
+    node.id.properties.find(
+      (one) => one.type === "Property" && chainOf(one.value)?.root === use.root,
+    );
+  const key = property && property.type === "Property" && chainOf(property.key)?.root;
+  if (!source || source.cut || source.root === use.root) return use;
+  if (node.id.type !== "Identifier" && !key) return use;
+  const path = [...source.path, ...(key ? [key] : []), ...use.path];
+  return withoutAlias(code, { ...use, root: source.root, path });
+}
+
+export class EffectSearch {
+  readonly changes: Change[] = [];
+  /** The functions and methods that must not run again, such as `writeFileSync`. */
+  readonly actions: string[] = [];
+  readonly #reach: Reach;
+  readonly #isRunning: (code: LiveFunction) => boolean;
+  readonly #visited = new Set<object>();
+
+  /** @param isRunning - whether the map is started from within a function, whose statements are judged apart */
+  constructor(reach: Reach, isRunning: (code: LiveFunction) => boolean) {
+    this.#reach = reach;
+    this.#isRunning = isRunning;
+  }
+
+  visit(code: LiveCode, given: Use): void {
+    if (given.kind === "read") return;
+    const isAssigned = given.kind === "write" && given.path.length === 0 && !given.cut;
+    const use = isAssigned ? given : withoutAlias(code, given);
+    const { level, id } = variableOf(code, use);
+    const name = use.node.type === "CallExpression" && (keyOf(use.node.callee) ?? use.root);
+    if (id === "console" || (id === "process" && name !== "exit")) return;
+    if (name && actionName.test(name) && !/^std(?:out|err)$/.test(use.path[0] ?? ""))
+      this.actions.push(name);
+    const specifier = importOf(code, use)?.specifier ?? "";
+    if (level === "local" || specifier.startsWith("@acme/")) return;
+    if (use.kind === "write") this.#visitWrite(code, use);
+    else if (level !== "global" && !isBuiltin(specifier)) this.#visitCall(code, use, name || "");
+  }
+
+  #visitWrite(code: LiveCode, use: Use): void {
+    const { level, id } = variableOf(code, use);
+    const values = valuesAlong(code, use);
+    const [holder, value, key] = [values.at(-2), values.at(-1), use.path.at(-1)];
+    const add = (kind: Change["kind"]) => this.changes.push({ code, use, kind, chain: use, value });
+    if (use.cut === "call") {
+      if (this.#isInReachedModule(code, use)) add("call");
+    } else if (use.cut === "key") {
+      if (this.#isReached(code, use, value)) add(isData(value) ? "content" : "call");
+    } else if (key === undefined) {
+      if (!this.#reach.uses.has(id)) return;
+      if (level === "global") add("property");
+      else if (this.#reach.files.has(code.url)) add("variable");
+    } else if (this.#isReached(code, use, holder, key)) {
+      const isSetter =
+        key in Object(holder) && !Object.getOwnPropertyDescriptor(holder, key)?.writable;
+      add(isSetter ? "call" : "property");
+    }
+  }
+
+  /** Whether the function sees a change of this object, which workers would not have by themselves. */
+  #isReached(code: LiveCode, use: Use, holder: unknown, key?: string): boolean {
+    if (!isObject(holder) || isLogger(holder)) return false;
+    const reach = this.#reach;
+    const { level, binding } = variableOf(code, use);
+    // An object that the program has made is copied as it is now.
+    const init = binding?.node.type === "VariableDeclarator" ? binding.node.init : undefined;
+    if (/^(?:Object|Array|New)Exp/.test(init?.type ?? "") && !reach.files.has(code.url))
+      return false;
+    if (level === "global") {
+      const mentioned = [key, ...(key ? [] : namesIn(use))];
+      const isImplicit = (name = "") => /^(?:toJSON|toString|valueOf)$/.test(name);
+      const isUsed = mentioned.some((name) => reach.words.has(name ?? "") || isImplicit(name));
+      if (isUsed || reach.has(holder, key)) return !/^(?:module|exports|require)$/.test(use.root);
+    }
+    if (reach.imported.has(holder) && reach.has(holder, key)) return true;
+    const specifier = importOf(code, use)?.specifier ?? "";
+    if (!isOwnFile(specifier) && !isBuiltin(specifier) && reach.hasModule(specifier)) return true;
+    // A prototype, or the settings of a library that one of the user's modules exports.
+    return valuesAlong(code, use)
+      .slice(0, key === undefined ? undefined : -1)
+      .some((one) => typeof one === "function" && reach.imported.has(one));
+  }
+
+  #isInReachedModule(code: LiveCode, use: Use): boolean {
+    const specifier = importOf(code, use)?.specifier;
+    return specifier !== undefined && !isBuiltin(specifier) && this.#reach.hasModule(specifier);
+  }
+
+  #visitCall(code: LiveCode, use: Use, name: string): void {
+    const values = valuesAlong(code, use);
+    const [holder, callee] = [values.at(-2), values.at(-1)];
+    const [data, path] = use.cut ? [callee, use.path] : [holder, use.path.slice(0, -1)];
+    if (mutators.test(name) && (use.cut ? isData(data) : isCollection(data))) {
+      const chain = { root: use.root, path };
+      if (this.#isReached(code, use, data))
+        this.changes.push({ code, use, kind: "content", chain, value: data });
+      return;
+    }
+    if (typeof callee !== "function" || isLogger(holder)) return;
+    const { fn, self } = unbound(callee, holder);
+    const isOwn = isOwnFile(urlOf(fn));
+    const isSetUp = isOwn
+      ? use.cut && mutators.test(name) && isDiscarded(use) && this.#isInReachedModule(code, use)
+      : this.#setsUpLibrary(code, use, { fn, self, name });
+    if (isSetUp) this.changes.push({ code, use, kind: "call", chain: use });
+    if (isOwn && !use.cut) this.#visitFunction(fn, self, argumentValues(code, use));
+  }
+
+  #visitFunction(fn: object, self: unknown, args: readonly unknown[]): void {
+    if (this.#visited.has(fn) || this.#visited.size > serializeLimits.searchedFunctions) return;
+    this.#visited.add(fn);
+    // What the function's own code does when it is tried, it does again on the workers.
+    const isMethod = this.#reach.has(self) && !this.#reach.words.has(member(fn, "name") as string);
+    if (this.#reach.functions.has(fn) && !isMethod) return;
+    const known = new Map([["this", self]]);
+    const code = liveFunction(fn, known);
+    if (code === undefined || !isFunction(code.node) || this.#isRunning(code)) return;
+    code.node.params.forEach((one, at) => {
+      if (one.type === "Identifier") known.set(one.name, args[at]);
+    });
+    for (const use of code.uses) if (runsAtOnce(use, 1)) this.visit(code, use);
+  }
+
+  #setsUpLibrary(
+    code: LiveCode,
+    use: Use,
+    { fn, self, name }: { fn: object; self: unknown; name: string },
+  ): boolean {
+    const reach = this.#reach;
+    const [first] = argumentValues(code, use);
+    const isInitializing = initializingName.test(name) && argumentsOf(use.node).length > 0;
+    // What a connection or stream does happens outside the process.
+    if (!(isDiscarded(use) || isInitializing) || self instanceof EventEmitter) return false;
+    if (actionName.test(name) || urlOf(fn) === "") return false;
+    // As in `addFormats(ajv)` or `merge(config, options)`.
+    if (isObject(first) && typeof first !== "function" && reach.imported.has(first)) return true;
+    const isImport = importOf(code, use) !== undefined;
+    const isReached =
+      (isObject(self) && reach.imported.has(self)) ||
+      (isImport && reach.packages.has(packageOf(urlOf(fn)) ?? "")) ||
+      this.#isInReachedModule(code, use);
+    if (!isReached) return false;
+    // In a chain of calls, the first one decides, since the others may work on a new object.
+    if (setUpName.test(use.path.at(-1) ?? importOf(code, use)?.path.at(-1) ?? name)) return true;
+    if (use.path.length === 0 && setUpName.test(name)) return true;
+    return !use.cut && !reach.functions.has(fn) && assignsState(fn, self, 0);
+  }
+}
+
+const argumentValues = (code: LiveCode, use: Use): unknown[] =>
+  argumentsOf(use.node).map((node) => {
+    const chain = chainOf(node);
+    return chain && !chain.cut ? valuesAlong(code, use, chain).at(-1) : undefined;
+  });
+
+/** The keys that `Object.assign` or `Object.defineProperty` is given. */
+function namesIn({ node }: Use): string[] {
+  return argumentsOf(node).flatMap((one, at) => {
+    if (one.type === "Literal") return String(one.value);
+    if (one.type !== "ObjectExpression" || at > 1) return [];
+    return one.properties.flatMap(
+      (part) => (part.type === "Property" && chainOf(part.key)?.root) || [],
+    );
+  });
+}
+
+/** Whether a value can be refilled from a copy. */
+function isData(value: unknown): boolean {
+  if (!isObject(value) || value === globalThis || Object.hasOwn(value, "constructor")) return false;
+  if (Symbol.toStringTag in value && !isCollection(value)) return false;
+  return isCollection(value) || [Object.prototype, null].includes(Object.getPrototypeOf(value));
+}
+
+/** Whether a library's function, or one that it calls, assigns something that outlasts it. */
+function assignsState(fn: object, self: unknown, depth: number): boolean {
+  const code = liveFunction(fn, new Map([["this", self]]));
+  return (code?.uses ?? []).some((use) => {
+    if (!code || use.kind === "read" || !runsAtOnce(use, 1)) return false;
+    if (/^(?:local|parameter|global)$/.test(variableOf(code, use).level)) return false;
+    const values = valuesAlong(code, use);
+    const [holder, callee] = [values.at(-2), values.at(-1)];
+    if (use.kind === "write" || isCollection(holder))
+      return use.kind === "write" || mutators.test(use.path.at(-1) ?? "");
+    const mayFollow = depth < serializeLimits.librarySetUpDepth && typeof callee === "function";
+    return mayFollow && assignsState(callee, holder, depth + 1);
+  });
+}

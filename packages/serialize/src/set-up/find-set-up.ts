@@ -1,0 +1,224 @@
+// Finds the set-up that workers need for a function: what the program has imported and changed before the map.
+//
+// An assignment is carried as the value that it has left, which is right however the program came to it. Only a
+// call is run again.
+
+import { isAcmeError } from "@acme/protocol";
+import { isProgramGlobal, setUpGlobals } from "../functions/captures.js";
+import { appliedSteps, receivedSetUps, type SetUpStep, stateDigest } from "./apply-set-up.js";
+import { type Change, EffectSearch, importOf, logSetting } from "./changes.js";
+import { type LiveFunction, valuesAlong, variableOf } from "./live-code.js";
+import { assertNoLostChanges } from "./lost-changes.js";
+import {
+  type ProgramFrame,
+  programFrames,
+  type Statement,
+  statementsSoFar,
+  topLevel,
+} from "./program-statements.js";
+import { Reach } from "./reach.js";
+import { importsIn, setsUpWhileLoading } from "./repeated-imports.js";
+import { chainText, copyStep, globalsStep, importStep, leftBehindError, Replay } from "./steps.js";
+import { mutators, runsAtOnce, type Use } from "./uses.js";
+
+/**
+ * Returns the steps that give a worker the program's set-up. Call it while the program starts the map.
+ *
+ * @param args - the arguments that all calls share, and a sample of the others
+ * @returns undefined if the program's code cannot be read, as at a prompt
+ * @throws FunctionShipError if calls would not give the values of a loop
+ * @example
+ * ```ts
+ * snapshot.setUp = snapshot.take(findSetUp(fn, args));
+ * ```
+ */
+export function findSetUp(fn: object, args: readonly unknown[]): readonly SetUpStep[] | undefined {
+  const received = receivedSetUps.get(fn);
+  if (received !== undefined) return received;
+  try {
+    const frames = process.versions.bun ? [] : programFrames();
+    if (frames.length === 0) return appliedSteps().length > 0 ? appliedSteps() : undefined;
+    const reach = new Reach([fn, ...args], new Set(frames.map(({ url }) => url)));
+    assertNoLostChanges(fn, reach, frames);
+    return [...appliedSteps(), ...new SetUpSearch(reach, frames).steps()];
+  } catch (error) {
+    if (isAcmeError(error, "NO_INSPECTOR")) return undefined;
+    throw error;
+  }
+}
+
+/** The steps of earlier rounds of a loop that add to a library, by the statement's node. */
+const earlierRounds = new WeakMap<object, SetUpStep[]>();
+const addsToLibrary = /^(?:use|extend|add|mixin|import|plugin|register|createUnit)/;
+/** Statements in loops that an earlier map has seen. */
+const visited = new WeakSet<object>();
+
+class SetUpSearch {
+  readonly #reach: Reach;
+  readonly #frames: readonly ProgramFrame[];
+  readonly #steps: SetUpStep[] = [];
+  readonly #copies = new Map<string, SetUpStep>();
+  readonly #checks: SetUpStep[] = [];
+  readonly #replayed = new Set<string>();
+
+  constructor(reach: Reach, frames: readonly ProgramFrame[]) {
+    this.#reach = reach;
+    this.#frames = frames;
+  }
+
+  steps(): SetUpStep[] {
+    const globals = [...this.#reach.uses.values()]
+      .flat()
+      .flatMap(({ variable, root, path, kind }) => {
+        const name = /^global(?:This)?$/.test(root) ? path[0] : root;
+        const isGlobal = variable.level === "global" && name !== undefined && isProgramGlobal(name);
+        return isGlobal ? { name, isWritten: kind === "write" } : [];
+      });
+    for (const { name } of globals) setUpGlobals.add(name);
+    // Workers run the top level of the modules that they import.
+    const statements = statementsSoFar(this.#frames).filter(
+      ({ isTopLevel, url }) => !(isTopLevel && this.#reach.files.has(url)),
+    );
+    for (const statement of statements) this.#addStatement(statement);
+    // A call that is run again may have changed what was copied before it.
+    const copies = this.#replayed.size > 0 ? [...this.#copies.values()] : [];
+    const [frame] = this.#frames as [ProgramFrame];
+    const needed = globals.filter(
+      ({ name }) => !globals.some((one) => one.name === name && one.isWritten),
+    );
+    const place = { frame, around: topLevel(frame).around, node: frame.program };
+    if (needed.length > 0)
+      this.#checks.push(globalsStep(place, [...new Set(needed.map(({ name }) => name))]));
+    const steps = [...this.#steps, ...copies, ...this.#checks];
+    return [...this.#importSteps(statements, steps.length > 0), ...steps];
+  }
+
+  /** The function's own modules are among them, since they may read a setting while they load. */
+  #importSteps(statements: readonly Statement[], hasSteps: boolean): SetUpStep[] {
+    const byFrame = this.#frames.flatMap((frame) => {
+      const own = statements.filter((one) => one.frame === frame);
+      // Import statements are hoisted.
+      const hoisted = own.some(({ isTopLevel }) => isTopLevel) ? frame.program.body : [];
+      const nodes = new Set([
+        ...hoisted.filter(({ type }) => type === "ImportDeclaration"),
+        ...own.map(({ node }) => node),
+      ]);
+      const imports = [...nodes]
+        .flatMap((node) => importsIn(node, frame.url))
+        .map(({ isBare, ...one }) => {
+          return {
+            one,
+            isSetUp: isBare || setsUpWhileLoading(one.specifier, this.#reach, this.#frames),
+          };
+        });
+      return { frame, imports };
+    });
+    if (!hasSteps && !byFrame.some(({ imports }) => imports.some(({ isSetUp }) => isSetUp)))
+      return [];
+    return byFrame.flatMap(({ frame, imports }) => {
+      const needed = imports.filter(
+        ({ one, isSetUp }) => isSetUp || this.#reach.hasModule(one.specifier),
+      );
+      const place = { frame, around: topLevel(frame).around, node: frame.program };
+      return needed.length === 0
+        ? []
+        : importStep(
+            place,
+            needed.map(({ one }) => one),
+          );
+    });
+  }
+
+  #addStatement(statement: Statement): void {
+    if (importsIn(statement.node, statement.url).length > 0) return;
+    const found = statement.uses
+      .filter((use) => use.kind !== "read" && runsAtOnce(use))
+      .map((use) => {
+        const search = new EffectSearch(this.#reach, this.#isRunning);
+        search.visit(statement, use);
+        return { use, actions: search.actions, changes: search.changes };
+      });
+    const isCopied = (change: Change) => this.#canCopy(statement, change);
+    const calls = found.filter(({ changes }) => !changes.every(isCopied));
+    try {
+      if (calls.length > 0) this.#addReplay(statement, calls);
+    } catch (error) {
+      const text = statement.frame.script.source.slice(statement.node.start, statement.node.end);
+      if (!logSetting.test(text)) throw error;
+    }
+    for (const change of found.flatMap(({ changes }) => changes).filter(isCopied)) {
+      const { chain, code, use, kind } = change;
+      const key = `${statement.url} ${kind} ${chainText(chain)}`;
+      const holder = chain.path.length === 0 ? globalThis : valuesAlong(code, use, chain).at(-2);
+      if (this.#copies.has(key)) continue;
+      const step = copyStep(statement, change, (chain.path.at(-1) ?? chain.root) in Object(holder));
+      this.#copies.set(key, step);
+      this.#steps.push(step);
+    }
+  }
+
+  readonly #isRunning = ({ url, start, text }: LiveFunction): boolean =>
+    this.#frames.some(
+      (one) => one.url === url && start <= one.offset && one.offset < start + text.length,
+    );
+
+  /** Whether the statement's module can name what has changed. */
+  #canCopy(statement: Statement, { kind, code, use }: Change): boolean {
+    if (kind !== "property" && kind !== "content") return false;
+    const { level } = variableOf(code, use);
+    if (level === "global") return true;
+    const isInScope = code === statement || (code.url === statement.url && level === "module");
+    return isInScope && level !== "local" && importOf(code, use) !== undefined;
+  }
+
+  #addReplay(
+    statement: Statement,
+    calls: readonly { use: Use; actions: string[]; changes: Change[] }[],
+  ): void {
+    const { node, isInLoop, isLater } = statement;
+    const names = calls.map(({ use }) => chainText(use));
+    if (isLater) {
+      const isUndone = names.every((name) => this.#replayed.has(name));
+      if (visited.has(node) && !isUndone)
+        throw leftBehindError(statement, "it comes after the map in a loop");
+      visited.add(node);
+      return;
+    }
+    const [action] = calls.flatMap(({ actions }) => actions);
+    if (action !== undefined) throw leftBehindError(statement, `it also calls ${action}()`);
+    const replay = new Replay(statement, this.#reach);
+    const step = replay.step(calls.map(({ use }) => use));
+    const isAdding =
+      isInLoop && calls.some(({ use }) => addsToLibrary.test(use.path.at(-1) ?? use.root));
+    const steps = [...(earlierRounds.get(node) ?? []), step];
+    if (isAdding) earlierRounds.set(node, steps);
+    this.#steps.push(...steps);
+    for (const name of names) this.#replayed.add(name);
+    for (const { use, changes } of calls) this.#addCheck(statement, replay, use, changes);
+  }
+
+  /** A function of the user may give another result when it runs again, so its assignments are compared. */
+  #addCheck(statement: Statement, replay: Replay, use: Use, changes: readonly Change[]): void {
+    const expected = changes
+      .filter(
+        (one) => one.code !== statement && one.kind !== "call" && !this.#isChangedByCalls(one),
+      )
+      .filter(({ chain }) => !logSetting.test(chainText(chain)))
+      .map(({ chain, value }) => [[chain.root, ...chain.path], stateDigest(value)]);
+    if (expected.length === 0 || importOf(statement, use) === undefined) return;
+    const holder =
+      use.path.length === 0 ? "undefined" : chainText({ ...use, path: use.path.slice(0, -1) });
+    const text = `acme$.expectState(${chainText(use)}.bind(${holder}), ${JSON.stringify(`${use.path.at(-1) ?? use.root}()`)}, acme$now)`;
+    this.#checks.push(replay.stepFor(text, [], { acme$now: expected }));
+  }
+
+  /** Such a value may come from trying the function. */
+  #isChangedByCalls({ code, use, chain, value }: Change): boolean {
+    const uses = this.#reach.uses.get(variableOf(code, use).id) ?? [];
+    return uses.some(
+      ({ kind, path, values }) =>
+        (kind === "write" && path.every((key, at) => (chain.path[at] ?? key) === key)) ||
+        (kind === "call" && mutators.test(path.at(-1) ?? "") && values.at(-2) === value),
+    );
+  }
+}

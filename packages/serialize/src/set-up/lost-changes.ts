@@ -1,0 +1,155 @@
+// Refuses a map whose calls pass values to each other, or back to the program, through a variable. Every worker has
+// its own copy of it. Caches, scratch space and counters that nobody reads give the values of a loop, and pass.
+import { looksLikeGenerator } from "../inspect/generators.js";
+import { type AnyNode, isFunction } from "../inspect/syntax.js";
+import { FunctionShipError } from "../ship-error.js";
+import { isCollection, isObject, type LiveCode, variableOf } from "./live-code.js";
+import type { ProgramFrame } from "./program-statements.js";
+import type { Reach, ReachedUse } from "./reach.js";
+import { chainOf, isDiscarded, mutators, type Use, usesIn } from "./uses.js";
+
+export function assertNoLostChanges(fn: object, reach: Reach, frames: readonly ProgramFrame[]) {
+  for (const uses of reach.uses.values()) {
+    for (const write of uses.filter(isWrite)) {
+      const { level } = write.variable;
+      if (reach.hasSharedMemory && writesSharedMemory(fn, reach, write))
+        throw lostError(write, "which is on a SharedArrayBuffer that workers get a copy of");
+      if (level === "parameter" || level === "global") continue;
+      // The calls themselves find out whether they repeat a generator's numbers.
+      const { node, text } = write.code;
+      if (isFunction(node) && node.params.length === 0 && looksLikeGenerator(text)) continue;
+      const related = uses.filter((use) => overlaps(use, write));
+      if (level !== "this" && isCarriedOver(write, related))
+        throw lostError(write, "and later calls use its value");
+      if (!isCache(write, related) && isReadAfterMap(write, reach, frames))
+        throw lostError(write, "which the program reads after the map");
+    }
+  }
+}
+
+const lostError = ({ root, code: { location } }: ReachedUse, reason: string) =>
+  new FunctionShipError("CHANGES_VARIABLE", {
+    what: `the function at ${location} changes '${root}', ${reason}; but every worker changes its own copy`,
+    hint: "return what a call computes and combine the results afterwards; to number the calls, use getTaskContext().taskId",
+  });
+
+const methodOf = (use: ReachedUse): string | undefined =>
+  use.kind === "call" && !use.cut && isCollection(use.values.at(-2)) ? use.path.at(-1) : undefined;
+
+const isWrite = (use: ReachedUse): boolean =>
+  use.kind === "write" || mutators.test(methodOf(use) ?? "");
+
+const targetOf = (use: ReachedUse) => (methodOf(use) ? use.path.slice(0, -1) : use.path);
+
+const overlaps = (use: Use, write: ReachedUse): boolean =>
+  targetOf(write).every((key, at) => (use.path[at] ?? key) === key);
+
+const isPrinted = ({ ancestors }: Use): boolean =>
+  ancestors.some(
+    (node) =>
+      node.type === "CallExpression" &&
+      /^(?:console|process|log(?:ger)?)$/.test(chainOf(node.callee)?.root ?? ""),
+  );
+
+/** The reads whose value goes somewhere else than into the variable itself, or onto the screen. */
+const readsOf = (related: readonly ReachedUse[]): ReachedUse[] =>
+  related.filter((use) => {
+    if (isPrinted(use) || guardsPrint(use)) return false;
+    if (isWrite(use))
+      return !isDiscarded(use) || use.ancestors.at(-1)?.type === "ArrowFunctionExpression";
+    return !related.some(
+      (one) => isWrite(one) && accumulates(one) && use.ancestors.includes(one.node),
+    );
+  });
+
+/** As in `if (count % 100 === 0) console.log(count)`. */
+function guardsPrint({ ancestors, node }: Use): boolean {
+  const guard = ancestors.findLast(({ type }) => type === "IfStatement");
+  if (guard?.type !== "IfStatement" || guard.alternate || node.end > guard.test.end) return false;
+  const body =
+    guard.consequent.type === "BlockStatement" ? guard.consequent.body : [guard.consequent];
+  return body.every(
+    (one) =>
+      one.type === "ExpressionStatement" &&
+      /^(?:console|process|log(?:ger)?)$/.test(chainOf(one.expression)?.root ?? ""),
+  );
+}
+
+/** The direction in which a write moves the old value, or undefined if it replaces it. */
+function accumulates(use: ReachedUse): string | undefined {
+  const { node, root } = use;
+  if (node.type === "UpdateExpression") return node.operator[0];
+  const isSet = methodOf(use) === "set" && node.type === "CallExpression";
+  if (!isSet && node.type !== "AssignmentExpression") return undefined;
+  if (node.type === "AssignmentExpression" && /^(?:[-+*/%^]|\*\*)=$/.test(node.operator))
+    return node.operator[0];
+  const value =
+    node.type === "AssignmentExpression"
+      ? node.right
+      : (node as { arguments: AnyNode[] }).arguments[1];
+  if (value?.type !== "BinaryExpression" && chainOf(value)?.root !== "Math") return undefined;
+  const textOf = (part: AnyNode) =>
+    JSON.stringify(part, (key, one) =>
+      /^(?:start|end)$/.test(key) || typeof one === "bigint" ? undefined : one,
+    );
+  const isOld = (one: Use) =>
+    node.type === "AssignmentExpression"
+      ? textOf(one.node) === textOf(node.left)
+      : one.root === root && one.path.at(-1) === "get";
+  return usesIn(value as AnyNode).some(isOld) ? "+" : undefined;
+}
+
+/** Whether a call starts from what earlier calls have added up. One that resets or undoes it does not. */
+function isCarriedOver(write: ReachedUse, related: readonly ReachedUse[]): boolean {
+  const direction = accumulates(write);
+  const isUndone = related.some((use) => isWrite(use) && accumulates(use) !== direction);
+  return direction !== undefined && !isUndone && readsOf(related).length > 0;
+}
+
+/** Whether the function looks up what it has stored. */
+function isCache(write: ReachedUse, related: readonly ReachedUse[]): boolean {
+  const { node, values } = write;
+  if (node.type === "AssignmentExpression" && /^[?|&]{2}=$/.test(node.operator)) return true;
+  const value = values[targetOf(write).length];
+  const mayHoldResults = isObject(value) || value === undefined || value === null;
+  return mayHoldResults && !accumulates(write) && readsOf(related).some((use) => !isWrite(use));
+}
+
+function isReadAfterMap(write: ReachedUse, reach: Reach, frames: readonly ProgramFrame[]): boolean {
+  const sent = [...reach.functions.values()].flatMap((code) => code ?? []);
+  return frames.some(({ url, program, offset, nodes }) => {
+    if (url !== write.code.url) return false;
+    const code: LiveCode = { url, around: [], uses: [], valueOf: () => undefined };
+    const declared = write.variable.binding?.node.start;
+    return usesIn(program).some((use) => {
+      const { start } = use.node;
+      if (use.root !== write.root || use.kind === "write" || start <= offset) return false;
+      if (
+        use.ancestors.some(
+          (node) =>
+            isFunction(node) && !nodes.includes(node) && node.type === "FunctionDeclaration",
+        )
+      )
+        return false;
+      if (
+        sent.some(
+          (one) => one.url === url && one.start <= start && start < one.start + one.text.length,
+        )
+      )
+        return false;
+      return (
+        declared !== undefined &&
+        overlaps(use, write) &&
+        variableOf(code, use).binding?.node.start === declared
+      );
+    });
+  });
+}
+
+function writesSharedMemory(fn: object, reach: Reach, write: ReachedUse): boolean {
+  const { variable, code, values, node } = write;
+  if (node.type === "CallExpression" && chainOf(node.callee)?.root === "Atomics") return true;
+  if (variable.level === "parameter")
+    return write.cut === "key" && code === reach.functions.get(fn);
+  return values.some((one) => ArrayBuffer.isView(one) && one.buffer instanceof SharedArrayBuffer);
+}
