@@ -38,7 +38,7 @@ describe("with the usual set-up", { timeout: 240_000 }, () => {
     expect(first.stdout, first.stderr).toBe(loop.stdout);
     const second = await runProgram(folder, name);
     expect(second.stdout, second.stderr).toBe(loop.stdout);
-    expect(second.stderr).toMatch(/nothing to compute/);
+    expect(second.stderr).toMatch(/all 2 results already exist/);
   });
 
   it.for(Object.entries(stops))(

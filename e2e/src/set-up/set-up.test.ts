@@ -66,6 +66,7 @@ const manyKinds = `
   markup.log.setLevel(process.stdout);
   Array.prototype.last = function () { return this.at(-1); };
   globalThis.offset = 3;
+  ((handler) => handler(2))((band) => { config.deep.bands.push(band); });
   const f = (x) => [fit(x), [x].last() + offset, unit];
   f(1);
   markup.parse("used");`;
@@ -158,7 +159,7 @@ describe.concurrent("a map stops", { timeout }, () => {
         "markup.use({ tag: Date.now() }); await mapOver(fit, [1]);",
         /another value/,
       ],
-      ["for a counter in a module", "await mapOver(() => nextId(), [1]);", /changes 'ids'/],
+      ["for a counter in a module", "await mapOver((x) => x + nextId(), [1]);", /changes 'ids'/],
       [
         "for collected results",
         "const out = []; await mapOver((x) => { out.push(x); }, [1]); console.log(out);",

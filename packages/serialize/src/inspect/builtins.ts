@@ -93,6 +93,7 @@ function addGlobal(
   path: string[],
 ): void {
   if (!isReference(value) || references.has(value)) return;
+  if (typeof value === "function" && isAddedByProgram(value, path)) return;
   references.set(value, { kind: "global", path });
   if (path.length > globalDepth) return;
   for (const key of Object.getOwnPropertyNames(value)) {
@@ -101,6 +102,12 @@ function addGlobal(
       addGlobal(references, property.value, [...path, key]);
     }
   }
+}
+
+/** Such as `Array.prototype.last`. Node writes some of its own globals in JavaScript, and Temporal may be a polyfill. */
+function isAddedByProgram(fn: object, [root = "", ...rest]: readonly string[]): boolean {
+  if (rest.length === 0 || root === "Temporal" || !languageNames.has(root)) return false;
+  return !isNativeText(Function.prototype.toString.call(fn));
 }
 
 // Modules are indexed as the program loads them; loading more of them just to look would cost
@@ -198,6 +205,8 @@ Int16Array Int32Array Int8Array Iterator Map Number Object Promise Proxy RangeEr
 RegExp Set SharedArrayBuffer String SuppressedError Symbol SyntaxError Temporal TypeError URIError
 Uint16Array Uint32Array Uint8Array Uint8ClampedArray WeakMap WeakRef WeakSet Atomics Intl JSON Math
 Reflect WebAssembly`;
+
+const languageNames: ReadonlySet<string> = new Set(languageGlobals.split(/\s+/));
 
 const nodeGlobals = `global process Buffer console queueMicrotask structuredClone atob btoa setTimeout
 setInterval setImmediate clearTimeout clearInterval clearImmediate fetch crypto performance navigator

@@ -49,7 +49,13 @@ const setUpName =
   /^(?:(?:un|de)?register|(?:re)?set|use|extend|add|init|config|define|enable|disable|install|load|update|change|apply|override|import|mixin|plugin|createUnit|alias)(?![a-z])|^(?:setup|initiali[sz]e|configure|defaults?)$|[lL]ocale$|^seed/;
 /** These change a library even if their result is used. */
 const initializingName = /^(?:init|initiali[sz]e|configure|setup|register\w*)$|DefaultLocale$/;
-const actionName =
+/** Other awaited calls, such as `await queue.add(job)`, change something outside the process. */
+const awaitedSetUpName =
+  /^(?:init\w*|configure|setup|use|(?:register|load)\w*|(?:change|set)[A-Z]\w*)$/;
+const mergingName = /^(?:merge|assign|defaults)/;
+/** These act only if their result is unused, as in `db.exec(sql)`. */
+const commandName = /^(?:exec|execute|run|query|fetch)$/;
+export const actionName =
   /^(?:write|append(?=File)|output|save|rm|remove(?=Sync|$)|unlink|empty(?=Dir)|rename|copy(?=File|Sync|$)|cp|move|truncate|exec(?=Sync|File)|spawn|fork|post|put|send|upload|insert|drop|exit|compute|detach|submit)(?![a-z])/;
 
 /** Settings of how much is printed never stop a map. */
@@ -104,6 +110,7 @@ export class EffectSearch {
     if (name && actionName.test(name) && !/^std(?:out|err)$/.test(use.path[0] ?? ""))
       this.actions.push(name);
     const specifier = importOf(code, use)?.specifier ?? "";
+    if (name && commandName.test(name) && isDiscarded(use)) this.actions.push(name);
     if (level === "local" || specifier.startsWith("@acme/")) return;
     if (use.kind === "write") this.#visitWrite(code, use);
     else if (level !== "global" && !isBuiltin(specifier)) this.#visitCall(code, use, name || "");
@@ -140,7 +147,7 @@ export class EffectSearch {
       return false;
     if (level === "global") {
       const mentioned = [key, ...(key ? [] : namesIn(use))];
-      const isImplicit = (name = "") => /^(?:toJSON|toString|valueOf)$/.test(name);
+      const isImplicit = (name = "") => /^(?:toJSON|toString|read)$/.test(name);
       const isUsed = mentioned.some((name) => reach.words.has(name ?? "") || isImplicit(name));
       if (isUsed || reach.has(holder, key)) return !/^(?:module|exports|require)$/.test(use.root);
     }
@@ -175,6 +182,7 @@ export class EffectSearch {
       ? use.cut && mutators.test(name) && isDiscarded(use) && this.#isInReachedModule(code, use)
       : this.#setsUpLibrary(code, use, { fn, self, name });
     if (isSetUp) this.changes.push({ code, use, kind: "call", chain: use });
+    else if (!isOwn && isAwaited(use) && isDiscarded(use)) this.actions.push(name);
     if (isOwn && !use.cut) this.#visitFunction(fn, self, argumentValues(code, use));
   }
 
@@ -204,8 +212,10 @@ export class EffectSearch {
     // What a connection or stream does happens outside the process.
     if (!(isDiscarded(use) || isInitializing) || self instanceof EventEmitter) return false;
     if (actionName.test(name) || urlOf(fn) === "") return false;
+    if (isAwaited(use) && !awaitedSetUpName.test(use.path.at(-1) ?? name)) return false;
     // As in `addFormats(ajv)` or `merge(config, options)`.
-    if (isObject(first) && typeof first !== "function" && reach.imported.has(first)) return true;
+    const isTarget = isObject(first) && typeof first !== "function" && reach.imported.has(first);
+    if (isTarget && (!isData(first) || setUpName.test(name) || mergingName.test(name))) return true;
     const isImport = importOf(code, use) !== undefined;
     const isReached =
       (isObject(self) && reach.imported.has(self)) ||
@@ -218,6 +228,8 @@ export class EffectSearch {
     return !use.cut && !reach.functions.has(fn) && assignsState(fn, self, 0);
   }
 }
+
+const isAwaited = ({ ancestors }: Use): boolean => ancestors.at(-1)?.type === "AwaitExpression";
 
 const argumentValues = (code: LiveCode, use: Use): unknown[] =>
   argumentsOf(use.node).map((node) => {

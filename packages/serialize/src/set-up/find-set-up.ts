@@ -5,6 +5,7 @@
 
 import { isAcmeError } from "@acme/protocol";
 import { isProgramGlobal, setUpGlobals } from "../functions/captures.js";
+import { isFunction } from "../inspect/syntax.js";
 import { appliedSteps, receivedSetUps, type SetUpStep, stateDigest } from "./apply-set-up.js";
 import { type Change, EffectSearch, importOf, logSetting } from "./changes.js";
 import { type LiveFunction, valuesAlong, variableOf } from "./live-code.js";
@@ -40,13 +41,24 @@ export function findSetUp(fn: object, args: readonly unknown[]): readonly SetUpS
     if (frames.length === 0) return appliedSteps().length > 0 ? appliedSteps() : undefined;
     const reach = new Reach([fn, ...args], new Set(frames.map(({ url }) => url)));
     assertNoLostChanges(fn, reach, frames);
-    return [...appliedSteps(), ...new SetUpSearch(reach, frames).steps()];
+    const site = JSON.stringify([
+      frames.map(({ url, offset }) => url + offset),
+      [...reach.words],
+      [...reach.files],
+      [...reach.packages],
+    ]);
+    const search = new SetUpSearch(reach, frames);
+    const steps = sitesWithoutSetUp.has(site) ? [] : search.steps();
+    if (steps.length === 0 && !search.hasLaterCalls) sitesWithoutSetUp.add(site);
+    return [...appliedSteps(), ...steps];
   } catch (error) {
     if (isAcmeError(error, "NO_INSPECTOR")) return undefined;
     throw error;
   }
 }
 
+/** Places and functions of earlier maps, so that a loop of small maps does not enable the debugger each time. */
+const sitesWithoutSetUp = new Set<string>();
 /** The steps of earlier rounds of a loop that add to a library, by the statement's node. */
 const earlierRounds = new WeakMap<object, SetUpStep[]>();
 const addsToLibrary = /^(?:use|extend|add|mixin|import|plugin|register|createUnit)/;
@@ -54,6 +66,8 @@ const addsToLibrary = /^(?:use|extend|add|mixin|import|plugin|register|createUni
 const visited = new WeakSet<object>();
 
 class SetUpSearch {
+  /** Whether a loop around the map goes on to a call that the next round needs. */
+  hasLaterCalls = false;
   readonly #reach: Reach;
   readonly #frames: readonly ProgramFrame[];
   readonly #steps: SetUpStep[] = [];
@@ -132,14 +146,16 @@ class SetUpSearch {
   #addStatement(statement: Statement): void {
     if (importsIn(statement.node, statement.url).length > 0) return;
     const found = statement.uses
-      .filter((use) => use.kind !== "read" && runsAtOnce(use))
+      .filter(
+        (use) => use.kind !== "read" && (runsAtOnce(use) || this.#isInHandler(statement, use)),
+      )
       .map((use) => {
         const search = new EffectSearch(this.#reach, this.#isRunning);
         search.visit(statement, use);
         return { use, actions: search.actions, changes: search.changes };
       });
     const isCopied = (change: Change) => this.#canCopy(statement, change);
-    const calls = found.filter(({ changes }) => !changes.every(isCopied));
+    const calls = found.filter(({ use, changes }) => runsAtOnce(use) && !changes.every(isCopied));
     try {
       if (calls.length > 0) this.#addReplay(statement, calls);
     } catch (error) {
@@ -155,6 +171,17 @@ class SetUpSearch {
       this.#copies.set(key, step);
       this.#steps.push(step);
     }
+  }
+
+  /** A callback, such as that of a command-line option, may have run. What it assigns can be copied either way. */
+  #isInHandler({ url }: Statement, { ancestors, node }: Use): boolean {
+    const outermost = ancestors.findIndex(isFunction);
+    const isSent = (code: LiveFunction | undefined) =>
+      code?.url === url && code.start <= node.start && node.end <= code.start + code.text.length;
+    return (
+      ancestors[outermost - 1]?.type === "CallExpression" &&
+      ![...this.#reach.functions.values()].some(isSent)
+    );
   }
 
   readonly #isRunning = ({ url, start, text }: LiveFunction): boolean =>
@@ -182,6 +209,7 @@ class SetUpSearch {
       if (visited.has(node) && !isUndone)
         throw leftBehindError(statement, "it comes after the map in a loop");
       visited.add(node);
+      this.hasLaterCalls = true;
       return;
     }
     const [action] = calls.flatMap(({ actions }) => actions);

@@ -27,7 +27,7 @@ export interface LiveCode {
   readonly around: readonly AnyNode[];
   readonly uses: readonly Use[];
   /** The present value of a variable, of `this`, or of a parameter whose argument is known. */
-  valueOf(name: string): unknown;
+  read(name: string): unknown;
 }
 
 export interface LiveFunction extends LiveCode {
@@ -83,8 +83,8 @@ export function liveFunction(
     return node && { node, uses: usesIn(node) };
   });
   const scopes = located.scopes.filter(({ kind }) => kind !== "Global");
-  const valueOf = (name: string) => (known.has(name) ? known.get(name) : lookUp(scopes, name));
-  return syntax && { ...located, ...syntax, valueOf };
+  const read = (name: string) => (known.has(name) ? known.get(name) : lookUp(scopes, name));
+  return syntax && { ...located, ...syntax, read };
 }
 
 export function lookUp(scopes: readonly FunctionScope[], name: string): unknown {
@@ -135,9 +135,7 @@ export function moduleDepth([program, statement, call, callee]: readonly AnyNode
 export function valuesAlong(code: LiveCode, use: Use, { root, path }: Chain = use): unknown[] {
   const { level } = variableOf(code, { ...use, root });
   const holder = level === "global" ? globalThis : undefined;
-  const values = [
-    level === "local" ? undefined : holder ? member(holder, root) : code.valueOf(root),
-  ];
+  const values = [level === "local" ? undefined : holder ? member(holder, root) : code.read(root)];
   for (const key of path) values.push(member(values.at(-1), key));
   return values;
 }

@@ -119,7 +119,7 @@ function isReadAfterMap(write: ReachedUse, reach: Reach, frames: readonly Progra
   const sent = [...reach.functions.values()].flatMap((code) => code ?? []);
   return frames.some(({ url, program, offset, nodes }) => {
     if (url !== write.code.url) return false;
-    const code: LiveCode = { url, around: [], uses: [], valueOf: () => undefined };
+    const code: LiveCode = { url, around: [], uses: [], read: () => undefined };
     const declared = write.variable.binding?.node.start;
     return usesIn(program).some((use) => {
       const { start } = use.node;

@@ -141,7 +141,7 @@ function toStatement(
     const isHidden = findBinding(nodes, name) !== findBinding(place.around, name);
     return isHidden && nodes.length > place.around.length ? holders.slice(1).slice(-1) : holders;
   };
-  const valueOf = (name: string) => {
+  const read = (name: string) => {
     const holders = visible(name);
     if (holders.length > 0) return lookUp(holders, name);
     const binding = findBinding(place.around, name);
@@ -153,5 +153,5 @@ function toStatement(
     return record.path.reduce(member, withInterop(orElse(load, undefined), record.interop));
   };
   const knows = (name: string) => visible(name).length > 0;
-  return { ...place, url, frame, uses: usesIn(place.node), valueOf, knows };
+  return { ...place, url, frame, uses: usesIn(place.node), read, knows };
 }

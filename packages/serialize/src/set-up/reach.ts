@@ -42,6 +42,8 @@ export class Reach {
   hasSharedMemory = false;
   /** The keys that are used, or null if any may be. */
   readonly #keys = new Map<object, Set<string> | null>();
+  /** Objects whose methods are a library's. They count as a whole, and are not searched. */
+  readonly #libraryObjects = new Set<unknown>();
   readonly #queue: { value: unknown; self?: unknown; isImported: boolean }[] = [];
   readonly #programUrls: ReadonlySet<string>;
 
@@ -64,6 +66,7 @@ export class Reach {
 
   /** Whether the code may use a property of an object, or any property if there is no key. */
   has(holder: unknown, key?: string): boolean {
+    if (this.#libraryObjects.has(holder)) return true;
     const keys = isObject(holder) ? this.#keys.get(holder) : undefined;
     return keys === null || (keys !== undefined && (key === undefined || keys.has(key)));
   }
@@ -131,9 +134,14 @@ export class Reach {
     });
     const [self, value] = [values.at(-2), values.at(-1)];
     this.#queue.push({ value, self, isImported });
+    if (level === "global" || !isObject(self)) return;
     // A method or getter may use all of its object.
-    const isMethod = typeof value === "function" && !isPlainFunction(value);
-    if (level !== "global" && (isMethod || hasGetter(self, use.path.at(-1))))
+    if (typeof value === "function" && packageOf(urlOf(value)) !== undefined) {
+      this.#libraryObjects.add(self);
+      if (isImported) this.imported.add(self);
+    } else if (
+      typeof value === "function" ? !isPlainFunction(value) : hasGetter(self, use.path.at(-1))
+    )
       this.#queue.push({ value: self, isImported });
   }
 }

@@ -10,11 +10,11 @@ import { type AnyNode, childrenOf, findBinding } from "../inspect/syntax.js";
 import { FunctionShipError } from "../ship-error.js";
 import type { ImportRecord } from "../values/document.js";
 import type { SetUpStep } from "./apply-set-up.js";
-import type { Change } from "./changes.js";
+import { actionName, type Change } from "./changes.js";
 import { isObject, variableOf } from "./live-code.js";
 import type { Statement } from "./program-statements.js";
 import type { Reach } from "./reach.js";
-import { type Chain, type Use, usesIn } from "./uses.js";
+import { type Chain, chainOf, keyOf, type Use, usesIn } from "./uses.js";
 
 type Place = Pick<Statement, "frame" | "around" | "node">;
 
@@ -113,6 +113,13 @@ export class Replay {
     let text = frame.script.source.slice(0, node.end);
     for (const { start, end } of dropped) text = `${text.slice(0, start)};${text.slice(end)}`;
     const remaining = uses.filter((use) => !dropped.some((part) => use.ancestors.includes(part)));
+    const action = remaining.find(
+      ({ kind, node }) =>
+        kind === "call" &&
+        node.type === "CallExpression" &&
+        actionName.test(keyOf(node.callee) ?? chainOf(node)?.root ?? ""),
+    );
+    if (action) throw leftBehindError(this.#statement, `it also calls ${chainText(action)}()`);
     return this.stepFor(text.slice(node.start).replace(/^export\s+(?:default\b)?/, ""), remaining);
   }
 
@@ -142,7 +149,7 @@ export class Replay {
       if (record?.specifier.startsWith("@acme/")) throw leftBehindError(statement, "it uses acme");
       if (record !== undefined) continue;
       const { node } = binding;
-      const value = statement.valueOf(name);
+      const value = statement.read(name);
       const init = node.type === "VariableDeclarator" ? node.init : undefined;
       const isLiteral = /^(?:Object|Array|New|\w*Function)Expression$/.test(
         init?.type ?? "ObjectExpression",
