@@ -21,6 +21,12 @@ writeProject(folder, {
     exports.writeOut = () => { require("fs").appendFileSync("written.txt", "x"); };
     exports.log = { level: 1, info() {}, warn() {}, error() {}, setLevel(to) { this.level = to; } };`,
   "setup.cjs": 'require("markup").use({ tag: "h1" }); globalThis.unit = "mm";',
+  "study.mjs": `import { ParallelMap } from "@acme/acme"; import markup from "markup";
+    markup.addMark("+");
+    export const settings = { gain: 1 }, log = [];
+    export function amplify(x) { log.push(x); return markup.parse(x * settings.gain); }
+    export const study = async (inputs) =>
+      process.argv[2] ? inputs.map(amplify) : await new ParallelMap(amplify, inputs).compute({ output: "memory", local: true });`,
   "helper.cjs": 'const markup = require("markup"); markup.addMark("!"); exports.help = 1;',
   "model.cjs": `const fs = require("fs");
     const markup = require("markup");
@@ -90,6 +96,15 @@ describe.concurrent("a map equals the loop", { timeout }, () => {
         "in TypeScript compiled to CommonJS",
         `import "./setup.cjs"; ${imports} ${manyKinds} ${inMain}`,
         "cts",
+      ],
+      [
+        "with a module that starts the map",
+        `import { settings, study } from "./study.mjs"; settings.gain = 3; ${print("study([1])")}`,
+      ],
+      [
+        "with set-up on a require call",
+        `require("markup").use({ tag: "r" }); const f = (x) => require("markup").parse(x); ${inMain}`,
+        "cjs",
       ],
       [
         "with an imported function",
@@ -166,6 +181,11 @@ describe.concurrent("a map stops", { timeout }, () => {
         /'out', which the program reads/,
       ],
       [
+        "for results that a module collects",
+        'import { amplify, log } from "./study.mjs"; await mapOver(amplify, [1]); console.log(log);',
+        /'log', which the program reads/,
+      ],
+      [
         "for a best value",
         "let best = 0; await mapOver((x) => { if (x > best) best = x; }, [1]); console.log(best);",
         /'best', which the program reads/,
@@ -201,3 +221,19 @@ itInSoak("set-up counts as code, and a resumed run has it", { timeout: 2 * timeo
   const resumed = await runProgram(folder, write(resume));
   expect(resumed.stdout, resumed.stderr).toBe("10b2\n20b2");
 });
+
+itInSoak(
+  "a bare import of a package that the function does not use keeps results",
+  { timeout },
+  async () => {
+    for (const head of ["", 'import "markup";']) {
+      writeProgram(
+        folder,
+        "kept.mjs",
+        `${head} ${print('mapOver((x) => x, [1], { outputDir: "kept" })')}`,
+      );
+      const { stderr } = await runProgram(folder, "kept.mjs");
+      expect(stderr).toMatch(head === "" ? /computed 1 call/ : /already exist/);
+    }
+  },
+);

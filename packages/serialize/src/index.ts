@@ -66,6 +66,7 @@ export { hasReceivedCode, type ModuleWatch, watchModules } from "./load/watch-mo
 export { isPromise, type MaybePromise } from "./maybe-promise.js";
 export { applySetUp } from "./set-up/apply-set-up.js";
 export { findSetUp } from "./set-up/find-set-up.js";
+export { isUnrelatedSetUp } from "./set-up/repeated-imports.js";
 export {
   FunctionShipError,
   type FunctionWarning,

@@ -38,7 +38,13 @@ export interface PackedFunction {
 }
 
 /** Options for packing a function. */
-export type PackOptions = Omit<EncodeOptions, "isResult">;
+export interface PackOptions extends Omit<EncodeOptions, "isResult"> {
+  /** Whether to leave out the snapshot's set-up. */
+  readonly isWithoutSetUp?: boolean | undefined;
+}
+
+const stepsOf = ({ snapshot, isWithoutSetUp }: PackOptions) =>
+  (isWithoutSetUp ? undefined : snapshot?.setUp) ?? [];
 
 /** A packed function and the parts it was made of. */
 interface PackedParts {
@@ -66,7 +72,7 @@ export async function packFunction(
   fn: (...args: never[]) => unknown,
   options: PackOptions = {},
 ): Promise<PackedFunction> {
-  const cached = options.snapshot?.setUp?.length ? undefined : getCachedPacking(fn);
+  const cached = stepsOf(options).length > 0 ? undefined : getCachedPacking(fn);
   return cached ?? (await packParts(fn, options)).packed;
 }
 
@@ -116,7 +122,7 @@ interface WrittenTask extends Pick<PackedFunction, "frames" | "refs"> {
 function writeTask(fn: object, options: PackOptions): MaybePromise<WrittenTask> {
   const encoder = new GraphEncoder(options);
   const root = encoder.functionNode(fn);
-  const steps = (options.snapshot?.setUp ?? []).map((step) => encoder.functionNode(step));
+  const steps = stepsOf(options).map((step) => encoder.functionNode(step));
   if (steps.length > 0) encoder.addEntry([mark, tag.setUp, steps]);
   return whenReady(writeFunctions(encoder, options), ({ warnings, functions }) => {
     writeModules(encoder);

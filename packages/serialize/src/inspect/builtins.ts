@@ -104,7 +104,7 @@ function addGlobal(
   }
 }
 
-/** Such as `Array.prototype.last`. Node writes some of its own globals in JavaScript, and Temporal may be a polyfill. */
+/** Such as `Array.prototype.last`. Node's own globals may be JavaScript too, and Temporal may be a polyfill. */
 function isAddedByProgram(fn: object, [root = "", ...rest]: readonly string[]): boolean {
   if (rest.length === 0 || root === "Temporal" || !languageNames.has(root)) return false;
   return !isNativeText(Function.prototype.toString.call(fn));

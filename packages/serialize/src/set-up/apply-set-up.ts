@@ -41,13 +41,17 @@ export function assertNoOtherSetUp(key: string | undefined): void {
   });
 }
 
+export const moveAdvice =
+  'move the set-up into a module and import that, as in import "./setup.js", ' +
+  "or pass its values to the function as arguments";
+
 async function runSteps(steps: readonly SetUpStep[]): Promise<void> {
   try {
     for (const step of steps) await step(stepTools);
   } catch (cause) {
     throw new FunctionShipError("SET_UP_LEFT_BEHIND", {
       what: `the program's set-up cannot be repeated on a worker: ${(cause as Error)?.message}`,
-      hint: 'move the set-up into a module and import that, as in import "./setup.js", or pass its values to the function as arguments',
+      hint: moveAdvice,
       cause,
     });
   }

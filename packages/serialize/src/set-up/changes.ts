@@ -2,9 +2,10 @@
 // calls into the user's own functions. A call of a library is judged by its name and by what its code assigns.
 import { EventEmitter } from "node:events";
 import { isBuiltin } from "node:module";
-import { importRecord } from "../functions/imports.js";
+import { importRecord, moduleCall } from "../functions/imports.js";
 import { isFunction } from "../inspect/syntax.js";
 import { serializeLimits } from "../limits.js";
+import { resolveSpecifier } from "../modules/specifiers.js";
 import type { ImportRecord } from "../values/document.js";
 import {
   isCollection,
@@ -30,6 +31,7 @@ import {
   mutators,
   runsAtOnce,
   type Use,
+  usesIn,
 } from "./uses.js";
 
 export interface Change {
@@ -45,8 +47,14 @@ export interface Change {
   readonly value?: unknown;
 }
 
+/** Matches a name that starts with one of these words, as `set` and `setLocale` do and `settle` does not. */
+const startingWith = (words: string): RegExp =>
+  new RegExp(`^(?:${words.split(/\s+/).join("|")})(?![a-z])`);
+
 const setUpName =
-  /^(?:(?:un|de)?register|(?:re)?set|use|extend|add|init|config|define|enable|disable|install|load|update|change|apply|override|import|mixin|plugin|createUnit|alias)(?![a-z])|^(?:setup|initiali[sz]e|configure|defaults?)$|[lL]ocale$|^seed/;
+  startingWith(`(un|de)?register (re)?set use extend add init config define enable disable install
+  load update change apply override import mixin plugin createUnit alias setup initiali[sz]e configure defaults?
+  \\w*[lL]ocale$ seed\\w*`);
 /** These change a library even if their result is used. */
 const initializingName = /^(?:init|initiali[sz]e|configure|setup|register\w*)$|DefaultLocale$/;
 /** Other awaited calls, such as `await queue.add(job)`, change something outside the process. */
@@ -56,7 +64,9 @@ const mergingName = /^(?:merge|assign|defaults)/;
 /** These act only if their result is unused, as in `db.exec(sql)`. */
 const commandName = /^(?:exec|execute|run|query|fetch)$/;
 export const actionName =
-  /^(?:write|append(?=File)|output|save|rm|remove(?=Sync|$)|unlink|empty(?=Dir)|rename|copy(?=File|Sync|$)|cp|move|truncate|exec(?=Sync|File)|spawn|fork|post|put|send|upload|insert|drop|exit|compute|detach|submit)(?![a-z])/;
+  startingWith(`write appendFile output save rm remove(Sync)?$ unlink emptyDir rename
+  copy(File|Sync|$) cp move truncate exec(Sync|File) spawn fork post put send upload insert drop exit compute$ detach
+  submit`);
 
 /** Settings of how much is printed never stop a map. */
 export const logSetting = /log_?level|verbos/i;
@@ -112,8 +122,20 @@ export class EffectSearch {
     const specifier = importOf(code, use)?.specifier ?? "";
     if (name && commandName.test(name) && isDiscarded(use)) this.actions.push(name);
     if (level === "local" || specifier.startsWith("@acme/")) return;
-    if (use.kind === "write") this.#visitWrite(code, use);
+    if (use.root === "require" && use.cut) this.#visitRequired(code, use, name || "");
+    else if (use.kind === "write") this.#visitWrite(code, use);
     else if (level !== "global" && !isBuiltin(specifier)) this.#visitCall(code, use, name || "");
+  }
+
+  /** As in `require("dayjs").extend(plugin)`. */
+  #visitRequired(code: LiveCode, use: Use, name: string): void {
+    const call = usesIn(use.node).find(
+      ({ kind, root, cut }) => kind === "call" && root === "require" && !cut,
+    );
+    const specifier = call && moduleCall(call.node)?.specifier;
+    const isChange = use.kind === "write" || (isDiscarded(use) && setUpName.test(name));
+    if (isChange && specifier && this.#reach.hasModule(resolveSpecifier(specifier, code.url)))
+      this.changes.push({ code, use, kind: "call", chain: use });
   }
 
   #visitWrite(code: LiveCode, use: Use): void {

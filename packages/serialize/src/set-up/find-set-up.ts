@@ -3,9 +3,11 @@
 // An assignment is carried as the value that it has left, which is right however the program came to it. Only a
 // call is run again.
 
+import { isBuiltin } from "node:module";
 import { isAcmeError } from "@acme/protocol";
 import { isProgramGlobal, setUpGlobals } from "../functions/captures.js";
-import { isFunction } from "../inspect/syntax.js";
+import { findBinding, isFunction } from "../inspect/syntax.js";
+import { specifiersIn } from "../modules/versions.js";
 import { appliedSteps, receivedSetUps, type SetUpStep, stateDigest } from "./apply-set-up.js";
 import { type Change, EffectSearch, importOf, logSetting } from "./changes.js";
 import { type LiveFunction, valuesAlong, variableOf } from "./live-code.js";
@@ -18,9 +20,9 @@ import {
   topLevel,
 } from "./program-statements.js";
 import { Reach } from "./reach.js";
-import { importsIn, setsUpWhileLoading } from "./repeated-imports.js";
-import { chainText, copyStep, globalsStep, importStep, leftBehindError, Replay } from "./steps.js";
-import { mutators, runsAtOnce, type Use } from "./uses.js";
+import { importSteps, importsIn } from "./repeated-imports.js";
+import { chainText, copyStep, globalsStep, leftBehindError, Replay } from "./steps.js";
+import { mutators, runsAtOnce, type Use, usesIn } from "./uses.js";
 
 /**
  * Returns the steps that give a worker the program's set-up. Call it while the program starts the map.
@@ -48,7 +50,8 @@ export function findSetUp(fn: object, args: readonly unknown[]): readonly SetUpS
       [...reach.packages],
     ]);
     const search = new SetUpSearch(reach, frames);
-    const steps = sitesWithoutSetUp.has(site) ? [] : search.steps();
+    const steps =
+      sitesWithoutSetUp.has(site) || frames.every(isSelfContained) ? [] : search.steps();
     if (steps.length === 0 && !search.hasLaterCalls) sitesWithoutSetUp.add(site);
     return [...appliedSteps(), ...steps];
   } catch (error) {
@@ -57,10 +60,17 @@ export function findSetUp(fn: object, args: readonly unknown[]): readonly SetUpS
   }
 }
 
+/** Whether a script has neither a module nor a global to change, which shows without the debugger. */
+const isSelfContained = ({ script, program }: ProgramFrame): boolean =>
+  specifiersIn(script.source).every((name) => isBuiltin(name) || name.startsWith("@acme/")) &&
+  usesIn(program).every(
+    (use) => use.kind !== "write" || use.root === "process" || findBinding(use.ancestors, use.root),
+  );
+
 /** Places and functions of earlier maps, so that a loop of small maps does not enable the debugger each time. */
 const sitesWithoutSetUp = new Set<string>();
 /** The steps of earlier rounds of a loop that add to a library, by the statement's node. */
-const earlierRounds = new WeakMap<object, SetUpStep[]>();
+const earlierRounds = new WeakMap<object, { steps: SetUpStep[]; values: unknown[] }>();
 const addsToLibrary = /^(?:use|extend|add|mixin|import|plugin|register|createUnit)/;
 /** Statements in loops that an earlier map has seen. */
 const visited = new WeakSet<object>();
@@ -104,43 +114,7 @@ class SetUpSearch {
     if (needed.length > 0)
       this.#checks.push(globalsStep(place, [...new Set(needed.map(({ name }) => name))]));
     const steps = [...this.#steps, ...copies, ...this.#checks];
-    return [...this.#importSteps(statements, steps.length > 0), ...steps];
-  }
-
-  /** The function's own modules are among them, since they may read a setting while they load. */
-  #importSteps(statements: readonly Statement[], hasSteps: boolean): SetUpStep[] {
-    const byFrame = this.#frames.flatMap((frame) => {
-      const own = statements.filter((one) => one.frame === frame);
-      // Import statements are hoisted.
-      const hoisted = own.some(({ isTopLevel }) => isTopLevel) ? frame.program.body : [];
-      const nodes = new Set([
-        ...hoisted.filter(({ type }) => type === "ImportDeclaration"),
-        ...own.map(({ node }) => node),
-      ]);
-      const imports = [...nodes]
-        .flatMap((node) => importsIn(node, frame.url))
-        .map(({ isBare, ...one }) => {
-          return {
-            one,
-            isSetUp: isBare || setsUpWhileLoading(one.specifier, this.#reach, this.#frames),
-          };
-        });
-      return { frame, imports };
-    });
-    if (!hasSteps && !byFrame.some(({ imports }) => imports.some(({ isSetUp }) => isSetUp)))
-      return [];
-    return byFrame.flatMap(({ frame, imports }) => {
-      const needed = imports.filter(
-        ({ one, isSetUp }) => isSetUp || this.#reach.hasModule(one.specifier),
-      );
-      const place = { frame, around: topLevel(frame).around, node: frame.program };
-      return needed.length === 0
-        ? []
-        : importStep(
-            place,
-            needed.map(({ one }) => one),
-          );
-    });
+    return [...importSteps(statements, this.#reach, this.#frames, steps.length > 0), ...steps];
   }
 
   #addStatement(statement: Statement): void {
@@ -218,8 +192,11 @@ class SetUpSearch {
     const step = replay.step(calls.map(({ use }) => use));
     const isAdding =
       isInLoop && calls.some(({ use }) => addsToLibrary.test(use.path.at(-1) ?? use.root));
-    const steps = [...(earlierRounds.get(node) ?? []), step];
-    if (isAdding) earlierRounds.set(node, steps);
+    const { steps: earlier = [], values } = earlierRounds.get(node) ?? {};
+    // A round may start several maps.
+    const isSameRound = values?.every((one, at) => Object.is(one, replay.values[at]));
+    const steps = [...earlier.slice(0, isSameRound ? -1 : undefined), step];
+    if (isAdding) earlierRounds.set(node, { steps, values: replay.values });
     this.#steps.push(...steps);
     for (const name of names) this.#replayed.add(name);
     for (const { use, changes } of calls) this.#addCheck(statement, replay, use, changes);
@@ -236,7 +213,8 @@ class SetUpSearch {
     if (expected.length === 0 || importOf(statement, use) === undefined) return;
     const holder =
       use.path.length === 0 ? "undefined" : chainText({ ...use, path: use.path.slice(0, -1) });
-    const text = `acme$.expectState(${chainText(use)}.bind(${holder}), ${JSON.stringify(`${use.path.at(-1) ?? use.root}()`)}, acme$now)`;
+    const name = JSON.stringify(`${use.path.at(-1) ?? use.root}()`);
+    const text = `acme$.expectState(${chainText(use)}.bind(${holder}), ${name}, acme$now)`;
     this.#checks.push(replay.stepFor(text, [], { acme$now: expected }));
   }
 

@@ -3,6 +3,7 @@
 import { types } from "node:util";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { isInstalled } from "../functions/function-warnings.js";
+import { findReference, staticExport } from "../functions/imports.js";
 import { isNativeText } from "../inspect/builtins.js";
 import {
   type FunctionScope,
@@ -18,6 +19,7 @@ import {
   isFunction,
   parseFunctionText,
 } from "../inspect/syntax.js";
+import { isPromise } from "../maybe-promise.js";
 import { scriptUrl } from "../modules/specifiers.js";
 import { type Chain, type Use, usesIn } from "./uses.js";
 
@@ -35,6 +37,8 @@ export interface LiveFunction extends LiveCode {
   readonly text: string;
   readonly start: number;
   readonly location: string;
+  /** Whether workers import it, and do not get it as source. */
+  isExported(): boolean;
 }
 
 export const isObject = (value: unknown): value is object => Object(value) === value;
@@ -84,7 +88,11 @@ export function liveFunction(
   });
   const scopes = located.scopes.filter(({ kind }) => kind !== "Global");
   const read = (name: string) => (known.has(name) ? known.get(name) : lookUp(scopes, name));
-  return syntax && { ...located, ...syntax, read };
+  const isExported = () => {
+    const reference = findReference(fn, located);
+    return isPromise(reference) ? staticExport(located) !== undefined : reference !== undefined;
+  };
+  return syntax && { ...located, ...syntax, read, isExported };
 }
 
 export function lookUp(scopes: readonly FunctionScope[], name: string): unknown {

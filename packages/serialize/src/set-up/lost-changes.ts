@@ -3,6 +3,7 @@
 import { looksLikeGenerator } from "../inspect/generators.js";
 import { type AnyNode, isFunction } from "../inspect/syntax.js";
 import { FunctionShipError } from "../ship-error.js";
+import { importOf } from "./changes.js";
 import { isCollection, isObject, type LiveCode, variableOf } from "./live-code.js";
 import type { ProgramFrame } from "./program-statements.js";
 import type { Reach, ReachedUse } from "./reach.js";
@@ -30,7 +31,9 @@ export function assertNoLostChanges(fn: object, reach: Reach, frames: readonly P
 const lostError = ({ root, code: { location } }: ReachedUse, reason: string) =>
   new FunctionShipError("CHANGES_VARIABLE", {
     what: `the function at ${location} changes '${root}', ${reason}; but every worker changes its own copy`,
-    hint: "return what a call computes and combine the results afterwards; to number the calls, use getTaskContext().taskId",
+    hint:
+      "return what a call computes and combine the results afterwards; " +
+      "to number the calls, use getTaskContext().taskId",
   });
 
 const methodOf = (use: ReachedUse): string | undefined =>
@@ -118,12 +121,11 @@ function isCache(write: ReachedUse, related: readonly ReachedUse[]): boolean {
 function isReadAfterMap(write: ReachedUse, reach: Reach, frames: readonly ProgramFrame[]): boolean {
   const sent = [...reach.functions.values()].flatMap((code) => code ?? []);
   return frames.some(({ url, program, offset, nodes }) => {
-    if (url !== write.code.url) return false;
     const code: LiveCode = { url, around: [], uses: [], read: () => undefined };
     const declared = write.variable.binding?.node.start;
     return usesIn(program).some((use) => {
       const { start } = use.node;
-      if (use.root !== write.root || use.kind === "write" || start <= offset) return false;
+      if (use.kind === "write" || start <= offset) return false;
       if (
         use.ancestors.some(
           (node) =>
@@ -137,11 +139,18 @@ function isReadAfterMap(write: ReachedUse, reach: Reach, frames: readonly Progra
         )
       )
         return false;
-      return (
-        declared !== undefined &&
-        overlaps(use, write) &&
-        variableOf(code, use).binding?.node.start === declared
-      );
+      if (url !== write.code.url) {
+        const record = importOf(code, use);
+        const names = [...(record?.path ?? []), ...use.path];
+        return (
+          record?.specifier === write.code.url &&
+          write.variable.level === "module" &&
+          names.includes(write.root)
+        );
+      }
+      const isSame =
+        use.root === write.root && variableOf(code, use).binding?.node.start === declared;
+      return declared !== undefined && isSame && overlaps(use, write);
     });
   });
 }

@@ -97,14 +97,18 @@ export class Reach {
     }
   }
 
-  #visitFunction(target: object, holder: unknown, isImported: boolean): void {
+  #visitFunction(target: object, holder: unknown, isInImport: boolean): void {
     const { fn, self } = unbound(perWorkerFactory(target) ?? target, holder);
-    if (fn !== target) this.#queue.push({ value: self, isImported });
+    if (fn !== target) this.#queue.push({ value: self, isImported: isInImport });
     const url = urlOf(fn);
     if (url !== "" && !this.#programUrls.has(url)) this.#addModule(url);
     const code = isOwnFile(url) ? liveFunction(fn, new Map([["this", self]])) : undefined;
     this.functions.set(fn, code);
     if (code === undefined) return;
+    // A module that starts the map may also export its function.
+    const isExported = this.#programUrls.has(url) && code.isExported();
+    const isImported = isInImport || isExported;
+    if (isExported) this.#addModule(url);
     this.#visitMembers(fn, isImported);
     this.#queue.push({ value: Object.getPrototypeOf(fn), isImported });
     for (const word of code.text.match(/[\w$]+/g) ?? []) this.words.add(word);

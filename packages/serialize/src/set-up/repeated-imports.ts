@@ -9,14 +9,69 @@ import { parseWithoutTypes } from "../inspect/untyped-syntax.js";
 import { filePath, resolveSpecifier } from "../modules/specifiers.js";
 import { neededModules } from "../modules/versions.js";
 import type { ImportRecord } from "../values/document.js";
-import { isOwnFile } from "./live-code.js";
-import type { ProgramFrame } from "./program-statements.js";
+import type { SetUpStep } from "./apply-set-up.js";
+import { isOwnFile, packageOf } from "./live-code.js";
+import { type ProgramFrame, type Statement, topLevel } from "./program-statements.js";
 import type { Reach } from "./reach.js";
+import { importStep } from "./steps.js";
 import { isDiscarded, runsAtOnce, usesIn } from "./uses.js";
 
-export interface ProgramImport extends Omit<ImportRecord, "local"> {
+interface ProgramImport extends Omit<ImportRecord, "local"> {
   /** Whether the program takes nothing from the module. */
   readonly isBare: boolean;
+}
+
+const unrelatedSteps = new WeakSet<object>();
+
+/**
+ * Whether a set-up only imports packages that the function does not use, such as `dotenv/config`. Results that
+ * were computed without it still hold.
+ *
+ * @example
+ * ```ts
+ * isUnrelatedSetUp(findSetUp(fn, []) ?? []);
+ * ```
+ */
+export const isUnrelatedSetUp = (steps: readonly object[]): boolean =>
+  steps.length > 0 && steps.every((step) => unrelatedSteps.has(step));
+
+/**
+ * Returns a step for each script. The function's own modules keep their place among the imports, since they may
+ * read a setting while they load.
+ *
+ * @param hasSteps - whether there is other set-up, which must come after the imports
+ */
+export function importSteps(
+  statements: readonly Statement[],
+  reach: Reach,
+  frames: readonly ProgramFrame[],
+  hasSteps: boolean,
+): SetUpStep[] {
+  const byFrame = frames.map((frame) => {
+    const own = statements.filter((one) => one.frame === frame);
+    const topNodes = own.some(({ isTopLevel }) => isTopLevel) ? frame.program.body : [];
+    const hoisted = topNodes.filter(({ type }) => type === "ImportDeclaration");
+    const nodes = new Set([...hoisted, ...own.map(({ node }) => node)]);
+    const imports = [...nodes].flatMap((node) => importsIn(node, frame.url));
+    const setUps = imports.filter(
+      (one) => one.isBare || setsUpWhileLoading(one.specifier, reach, frames),
+    );
+    return { frame, imports, setUps };
+  });
+  if (!hasSteps && byFrame.every(({ setUps }) => setUps.length === 0)) return [];
+  return byFrame.flatMap(({ frame, imports, setUps }) => {
+    const needed = imports.filter((one) => setUps.includes(one) || reach.hasModule(one.specifier));
+    if (needed.length === 0) return [];
+    const place = { frame, around: topLevel(frame).around, node: frame.program };
+    const step = importStep(
+      place,
+      needed.map(({ isBare: _, ...one }) => one),
+    );
+    const isUnrelated = ({ specifier }: ProgramImport) =>
+      packageOf(specifier) !== undefined && !reach.hasModule(specifier);
+    if (setUps.every(isUnrelated)) unrelatedSteps.add(step);
+    return step;
+  });
 }
 
 /** Returns the modules that a statement loads. */
@@ -42,7 +97,7 @@ export function importsIn(node: AnyNode, url: string): ProgramImport[] {
 }
 
 /** Whether a module that the function does not import changes one that it does, or a global that it names. */
-export function setsUpWhileLoading(url: string, reach: Reach, frames: readonly ProgramFrame[]) {
+function setsUpWhileLoading(url: string, reach: Reach, frames: readonly ProgramFrame[]) {
   if (!isOwnFile(url) || reach.files.has(url)) return false;
   const urls = neededModules({ urls: [url], packages: [] }).sources.map(([one]) => one);
   // Importing a module that is running would start the program again.

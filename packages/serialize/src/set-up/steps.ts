@@ -9,7 +9,7 @@ import { locationText, offsetToPosition } from "../inspect/located-function.js";
 import { type AnyNode, childrenOf, findBinding } from "../inspect/syntax.js";
 import { FunctionShipError } from "../ship-error.js";
 import type { ImportRecord } from "../values/document.js";
-import type { SetUpStep } from "./apply-set-up.js";
+import { moveAdvice, type SetUpStep } from "./apply-set-up.js";
 import { actionName, type Change } from "./changes.js";
 import { isObject, variableOf } from "./live-code.js";
 import type { Statement } from "./program-statements.js";
@@ -72,8 +72,10 @@ export function leftBehindError({ frame, node }: Place, reason: string): Functio
   const { script } = frame;
   const location = locationText(script, offsetToPosition(script.source, node.start));
   return new FunctionShipError("SET_UP_LEFT_BEHIND", {
-    what: `${statementText({ frame, node })} at ${location} changes what the function uses, and workers cannot repeat it: ${reason}`,
-    hint: 'move the set-up into a module and import that, as in import "./setup.js", or pass its values to the function as arguments',
+    what:
+      `${statementText({ frame, node })} at ${location} ` +
+      `changes what the function uses, and workers cannot repeat it: ${reason}`,
+    hint: moveAdvice,
   });
 }
 
@@ -90,6 +92,8 @@ const varying =
 
 /** Writes the steps that run code of a statement again. */
 export class Replay {
+  /** The values of the variables that its steps use. */
+  readonly values: unknown[] = [];
   readonly #statement: Statement;
   readonly #reach: Reach;
 
@@ -160,6 +164,7 @@ export class Replay {
         throw leftBehindError(statement, `'${name}' has been assigned since`);
       // V8 shows a variable that it has dropped as undefined.
       const isKnown = statement.knows(name) && (value !== undefined || !init || isAssigned);
+      this.values.push(value);
       if (isKnown && !isImported) variables[name] = value;
       else if ((init && !isAssigned && !moduleCall(init)) || binding.kind === "function") {
         const keyword = init ? "const " : "";

@@ -21,6 +21,7 @@ import {
   codeHash,
   decodeValue,
   encodeValue,
+  isUnrelatedSetUp,
   packFunction,
   relocate,
   type Snapshot,
@@ -73,11 +74,19 @@ export async function serializeCode(fn: AnyFunction, snapshot?: Snapshot): Promi
   const spec = commandSpec(fn);
   if (spec !== undefined) return commandCode(spec);
   const info = getPythonInfo(fn);
-  if (info === undefined) return framesToCode((await packFunction(fn, { snapshot })).frames);
+  if (info === undefined) return javaScriptCode(fn, snapshot);
   const code = await pythonCode(info);
   const formerParts = getLegacyMap(fn)?.parts;
   if (formerParts === undefined) return code;
   return { ...code, formerParts, formerHash: codeHash((await encodeParts(formerParts)).frames) };
+}
+
+async function javaScriptCode(fn: AnyFunction, snapshot: Snapshot | undefined): Promise<Code> {
+  const code = framesToCode((await packFunction(fn, { snapshot })).frames);
+  if (!isUnrelatedSetUp(snapshot?.setUp ?? [])) return code;
+  // Earlier releases stored no set-up.
+  const { frames } = await packFunction(fn, { snapshot, isWithoutSetUp: true });
+  return { ...code, formerHash: codeHash(frames) };
 }
 
 async function pythonCode({ target, keywords }: PythonFunctionInfo): Promise<Code> {
