@@ -29,7 +29,7 @@ function write(title: string, text: string): string {
   return `${name}.mjs`;
 }
 
-describe("with the usual set-up", { timeout: 240_000 }, () => {
+describe.concurrent("with the usual set-up", { timeout: 240_000 }, () => {
   it.for(Object.entries(loops))("%s equals the loop", async ([title, text], { expect }) => {
     const name = write(title, text);
     const loop = await runProgram(folder, name, "loop");
