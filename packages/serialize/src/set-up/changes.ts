@@ -29,6 +29,7 @@ import {
   isDiscarded,
   keyOf,
   mutators,
+  onlyWrites,
   runsAtOnce,
   type Use,
   usesIn,
@@ -148,7 +149,7 @@ export class EffectSearch {
     } else if (use.cut === "key") {
       if (this.#isReached(code, use, value)) add(isData(value) ? "content" : "call");
     } else if (key === undefined) {
-      if (!this.#reach.uses.has(id)) return;
+      if ((this.#reach.uses.get(id) ?? []).every(onlyWrites)) return;
       if (level === "global") add("property");
       else if (this.#reach.files.has(code.url)) add("variable");
     } else if (this.#isReached(code, use, holder, key)) {
@@ -238,6 +239,10 @@ export class EffectSearch {
     // As in `addFormats(ajv)` or `merge(config, options)`.
     const isTarget = isObject(first) && typeof first !== "function" && reach.imported.has(first);
     if (isTarget && (!isData(first) || setUpName.test(name) || mergingName.test(name))) return true;
+    // As in `_.set(object, key, value)`, which changes the program's object.
+    const changesFirst =
+      /^(?:set|extend|update|defaults)$/.test(name) && argumentsOf(use.node).length > 1;
+    if (changesFirst && isData(first)) return false;
     const isImport = importOf(code, use) !== undefined;
     const isReached =
       (isObject(self) && reach.imported.has(self)) ||

@@ -20,7 +20,7 @@ import {
   valuesAlong,
   variableOf,
 } from "./live-code.js";
-import type { Use } from "./uses.js";
+import { onlyWrites, type Use } from "./uses.js";
 
 export interface ReachedUse extends Use {
   readonly code: LiveFunction;
@@ -125,6 +125,7 @@ export class Reach {
     if (level === "parameter" || /^(?:console|process)$/.test(variable.id)) return;
     const record = binding && importRecord(use.root, binding, code.url);
     if (record !== undefined) this.#addModule(record.specifier);
+    if (onlyWrites(use)) return;
     const isInModule = !this.#programUrls.has(code.url) || isCodeImported;
     const isImported =
       record !== undefined ||

@@ -139,6 +139,13 @@ export function isDiscarded({ node, ancestors }: Use): boolean {
   return false;
 }
 
+/** Whether an assignment takes nothing out of its target, as a counter that nobody reads. */
+export const onlyWrites = (use: Use): boolean =>
+  use.kind === "write" &&
+  !use.cut &&
+  isDiscarded(use) &&
+  use.ancestors.at(-1)?.type !== "ArrowFunctionExpression";
+
 /** Whether a use runs with its code. A callback is taken to run, and a function that is only defined is not. */
 export function runsAtOnce({ ancestors }: Use, from = 0): boolean {
   return ancestors.every((node, at) => {
