@@ -26,7 +26,8 @@ writeProject(folder, {
     export const settings = { gain: 1 }, log = [];
     export function amplify(x) { log.push(x); return markup.parse(x * settings.gain); }
     export const study = async (inputs) =>
-      process.argv[2] ? inputs.map(amplify) : await new ParallelMap(amplify, inputs).compute({ output: "memory", local: true });`,
+      process.argv[2] ? inputs.map(amplify) :
+        await new ParallelMap(amplify, inputs).compute({ output: "memory", local: true });`,
   "helper.cjs": 'const markup = require("markup"); markup.addMark("!"); exports.help = 1;',
   "model.cjs": `const fs = require("fs");
     const markup = require("markup");
