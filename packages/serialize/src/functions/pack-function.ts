@@ -7,7 +7,7 @@ import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import { FunctionShipError, type FunctionWarning } from "../ship-error.js";
-import { hashFrames } from "../values/document.js";
+import { hashFrames, mark, tag } from "../values/document.js";
 import { GraphEncoder } from "../values/encode.js";
 import { getSendMode, optionsVersion } from "./function-options.js";
 import { createWarning } from "./function-warnings.js";
@@ -38,7 +38,13 @@ export interface PackedFunction {
 }
 
 /** Options for packing a function. */
-export type PackOptions = Omit<EncodeOptions, "isResult">;
+export interface PackOptions extends Omit<EncodeOptions, "isResult"> {
+  /** Whether to leave out the snapshot's set-up. */
+  readonly isWithoutSetUp?: boolean | undefined;
+}
+
+const stepsOf = ({ snapshot, isWithoutSetUp }: PackOptions) =>
+  (isWithoutSetUp ? undefined : snapshot?.setUp) ?? [];
 
 /** A packed function and the parts it was made of. */
 interface PackedParts {
@@ -66,7 +72,8 @@ export async function packFunction(
   fn: (...args: never[]) => unknown,
   options: PackOptions = {},
 ): Promise<PackedFunction> {
-  return getCachedPacking(fn) ?? (await packParts(fn, options)).packed;
+  const cached = stepsOf(options).length > 0 ? undefined : getCachedPacking(fn);
+  return cached ?? (await packParts(fn, options)).packed;
 }
 
 /**
@@ -115,6 +122,8 @@ interface WrittenTask extends Pick<PackedFunction, "frames" | "refs"> {
 function writeTask(fn: object, options: PackOptions): MaybePromise<WrittenTask> {
   const encoder = new GraphEncoder(options);
   const root = encoder.functionNode(fn);
+  const steps = stepsOf(options).map((step) => encoder.functionNode(step));
+  if (steps.length > 0) encoder.addEntry([mark, tag.setUp, steps]);
   return whenReady(writeFunctions(encoder, options), ({ warnings, functions }) => {
     writeModules(encoder);
     const encoded = encoder.finish(warnings, root);
