@@ -114,7 +114,7 @@ const shared = {
   "loop-scripts": [
     ...["astropy", "cloudpickle", "control", "dask", "deap", "duckdb", "gin-config", "hydra-core"],
     ...["mne", "networkx", "optuna", "pint", "polars", "scikit-learn", "seaborn", "statsmodels"],
-    ...["sympy", "torch", "xarray"],
+    ...["pydantic-settings", "sympy", "torch", "xarray"],
   ],
   containers: ["cloudpickle", "h5py", "numpy"],
   spark: ["pyspark"],

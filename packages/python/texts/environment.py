@@ -1,15 +1,18 @@
 """Records which environment variables the user's own code reads.
 
-Libraries read hundreds that do not affect results. Copying the environment is no read either, or
-every call that starts a program would depend on all variables.
+Libraries read hundreds that do not affect results, so only those count that read the user's
+settings. Copying the environment is no read either, or every call that starts a program would
+depend on all variables.
 """
 
 from __future__ import annotations
 
 import functools
+import itertools
 import os
 import sys
 import types
+import typing
 from _thread import get_ident
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -27,6 +30,10 @@ READERS = {
     *("get", "__contains__", "__getitem__", "pop", "setdefault", "getenv", "getenvb"),
     *("expandvars", "repl", "substitute", "safe_substitute", "convert"),
 }
+#: The libraries that look up variables which the user's code or configuration has named.
+SETTINGS_LIBRARIES = {"configargparse", "decouple", "environ", "environs", "omegaconf", "starlette"}
+#: How deep the fields of nested settings are listed.
+NESTING_MAX = 4
 WRITERS = {"pop", "popitem", "clear", "setdefault", "update", "__ior__"}
 COPIERS = {"__iter__", "copy", "__or__", "__ror__"}
 #: Before Python 3.12, these have frames of their own.
@@ -95,7 +102,7 @@ class VariableReads:
         for names in self._expected.get(get_ident(), ()):
             if names and names[-1] == _encoded(key):
                 is_copied = bool(names.pop())
-        if not is_copied and self._users_caller(frame, READERS):
+        if not is_copied and (self._users_caller(frame, READERS) or _is_of_settings(frame)):
             self._note_read(_encoded(key))
 
     def _note_read(self, name: bytes) -> None:
@@ -109,6 +116,8 @@ class VariableReads:
     def _note_iteration(self, frame: types.FrameType | None) -> None:
         caller = self._users_caller(frame, COPIERS)
         if caller is None:
+            for name in _pydantic_names(frame) if "pydantic_settings" in sys.modules else ():
+                self._note_read(name)
             return
         names = list(_data)
         self._expected[get_ident()] = names[::-1], sorted(names, reverse=True)
@@ -133,6 +142,47 @@ class VariableReads:
                 return None
             frame = frame.f_back
         return frame
+
+
+def _callers(frame: types.FrameType | None) -> Iterator[tuple[str, types.FrameType]]:
+    """Yields the package and the frame of each caller, after the functions of mappings."""
+    while frame is not None:
+        module = str(frame.f_globals.get("__name__"))
+        if module not in MAPPING_MODULES:
+            yield module.partition(".")[0], frame
+        frame = frame.f_back
+
+
+def _is_of_settings(frame: types.FrameType | None) -> bool:
+    return next((package in SETTINGS_LIBRARIES for package, _ in _callers(frame)), False)
+
+
+def _pydantic_names(frame: types.FrameType | None) -> set[bytes]:
+    """The variables of the ``BaseSettings`` for which pydantic-settings copies the environment."""
+    own = itertools.takewhile(lambda one: one[0] == "pydantic_settings", _callers(frame))
+    sources = (one.f_locals.get("self") for _, one in own)
+    source = next((one for one in sources if hasattr(one, "env_nested_delimiter")), None)
+    if source is None:
+        return set()
+    fields = _field_names(source.settings_cls, source.env_nested_delimiter, NESTING_MAX)
+    names = {_encoded(one).upper() for x in fields for one in _spellings(source.env_prefix, x)}
+    return names | {one for one in _data if one.upper() in names}
+
+
+def _spellings(prefix: str, field: tuple[str, bool]) -> list[str]:
+    name, is_alias = field
+    return [name, prefix + name] if is_alias else [prefix + name]
+
+
+def _field_names(model: Any, delimiter: str | None, depth: int) -> Iterator[tuple[str, bool]]:
+    """Yields each name by which a field can be set, and whether it is an alias."""
+    for name, field in getattr(model, "model_fields", {}).items() if depth else ():
+        aliases = getattr(field.validation_alias, "choices", [field.validation_alias])
+        for outer in [(name, False), *((one, True) for one in aliases if isinstance(one, str))]:
+            yield outer
+            kinds = [field.annotation, *typing.get_args(field.annotation)] if delimiter else []
+            for inner, _ in (x for one in kinds for x in _field_names(one, delimiter, depth - 1)):
+                yield f"{outer[0]}{delimiter}{inner}", outer[1]
 
 
 def _hook(kind: type, name: str, note: Callable[[types.FrameType | None, Any], None]) -> None:

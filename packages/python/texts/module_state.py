@@ -1,7 +1,8 @@
 """Puts what a program has stored in its modules into those that this process imports.
 
 The pickles of a map call these functions by name. A place is a module's name and the steps from
-there, each an attribute, an item or a variable of a closure.
+there, each an attribute, an item, a variable of a closure, the value of a ``ContextVar``, or the
+result of a cached function without parameters.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from typing import Any
 from . import rebuild
 
 ATTRIBUTE, ITEM, CELL = "attribute", "item", "cell"
+VALUE, RESULT = "value", "result"
 
 Step = tuple[str, Any]
 
@@ -26,6 +28,14 @@ def assign(module: str, steps: Sequence[Step], value: Any) -> None:
         holder[key] = value
     elif kind == CELL:
         _cell(holder, key).cell_contents = value
+    elif kind == VALUE:
+        holder.set(value)
+    elif kind == RESULT:
+        # The entry of a cache cannot be replaced, but it is a dict or has one.
+        old, new = (one if isinstance(one, dict) else vars(one) for one in (holder(), value))
+        entries = dict(new)
+        old.clear()
+        old.update(entries)
     elif isinstance(holder, type):
         rebuild.put(holder, key, value)
     elif isinstance(holder, types.FunctionType):
@@ -76,6 +86,8 @@ def _at(module: str, steps: Sequence[Step]) -> Any:
         if kind == ATTRIBUTE:
             own = getattr(value, "__dict__", {})
             value = own[key] if key in own else getattr(value, key)
+        elif kind in (VALUE, RESULT):
+            value = value.get() if kind == VALUE else value()
         else:
             value = value[key] if kind == ITEM else _cell(value, key).cell_contents
     return value

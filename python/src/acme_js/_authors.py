@@ -16,6 +16,7 @@ import types
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from acme_js._library_reach import absolute_imports
 from acme_js._module_files import ModuleFile, process_start
 from acme_js._modules import UsersModules
 from acme_js._programs import definitions, generators
@@ -23,7 +24,7 @@ from acme_js._programs import program as load_program
 from acme_js._reach import Reach, Variable, imported_by
 from acme_js._script import program_texts
 from acme_js._snapshots import Place
-from acme_js._source_uses import Function, Source, Uses, followed, parse
+from acme_js._source_uses import Function, Source, Statement, Uses, followed, parse
 
 #: How many parsed cells are cached.
 CELLS_MAX = 10_000
@@ -35,6 +36,8 @@ NAMESAKES_MAX = 2
 _COMMON = {*dir(dict), *dir(list), *dir(set), *dir(str), *dir(builtins)}
 #: Objects of these modules have no state that could affect a result.
 _CONSTANTS = ("pathlib", "datetime", "decimal", "fractions", "logging", "_thread")
+#: Functions, and IPython's magics, that change the working directory or the environment.
+_CONTEXT_SETTERS = {"chdir", "putenv", "load_dotenv", "setup_root", "cd", "env", "set_env"}
 
 
 class Authors:
@@ -79,6 +82,11 @@ class Authors:
         self.program.assigned.update(name for one in others for name in one.assigned)
         #: What it may do, which is a reason to compare values and no more.
         self._possible = followed([*start, *others], self.functions, self._run_by_program)
+        late = [*_after_first_import(cells, sources), *others]
+        running = Uses(named=_running_functions())
+        after = followed([*late, running], self.functions, self._run_by_program)
+        #: Whether workers may import the modules in another directory or with other variables.
+        self.has_changed_context = _changes_context(after)
 
     def _run_by_program(self, function: Function, program: Uses) -> Uses | None:
         if function.names.isdisjoint(self._of_calls):
@@ -168,6 +176,20 @@ def is_constant(value: Any) -> bool:
     if type(value) in (tuple, frozenset):
         return all(map(is_constant, value))
     return type(value) in definitions.PLAIN or type(value).__module__.startswith(_CONSTANTS)
+
+
+def _after_first_import(cells: list[Source], modules: dict[str, Source]) -> list[Uses]:
+    """What the program does once it has imported one of the user's modules."""
+
+    def is_earlier(statement: Statement) -> bool:
+        return modules.keys().isdisjoint(absolute_imports(statement.node))
+
+    statements = (one for cell in cells for one in cell.statements)
+    return [one.uses for one in itertools.dropwhile(is_earlier, statements)]
+
+
+def _changes_context(uses: Uses) -> bool:
+    return "environ" in uses.changed or not _CONTEXT_SETTERS.isdisjoint(uses.called)
 
 
 def _instances(variables: dict[Variable, Any]) -> dict[str, set[str]]:

@@ -98,7 +98,7 @@ def answer(
 
 
 def _described(places: list[Place]) -> Iterator[tuple[Place, Snapshot | None]]:
-    snapshots = Snapshots()
+    snapshots = Snapshots(fills_caches=True)
     for place in places:
         scope = vars(sys.modules[place.module])
         yield place, snapshots.of(place, scope[place.name]) if place.name in scope else None

@@ -68,10 +68,10 @@ def _referred_to_by(module: str) -> Iterator[str]:
 @functools.lru_cache(SOURCES_MAX)
 def _imports_in(source: str) -> list[str]:
     """Includes the imports inside of functions, which leave no variable."""
-    return [name for node in ast.walk(parse(source)) for name in imported_by(node)]
+    return [name for node in ast.walk(parse(source)) for name in absolute_imports(node)]
 
 
-def imported_by(node: ast.AST) -> list[str]:
+def absolute_imports(node: ast.AST) -> list[str]:
     """The modules that a statement may import by their absolute names."""
     match node:
         case ast.Import(names):

@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 from acme_js import _setters
 from acme_js._fingerprint import Fingerprints, joined
 from acme_js._history import UNKNOWN, Event, History
-from acme_js._library_reach import LibraryReach, imported_by
+from acme_js._library_reach import LibraryReach, absolute_imports
 from acme_js._programs import definitions, program
 
 #: Classes to which notebooks and other packages add accessors and methods.
@@ -104,7 +104,7 @@ class SetUp:
     def _steps_in(self, history: History, seen: set[str]) -> Iterator[_Step]:
         imports: dict[str, None] = {}
         for event in history.events:
-            for name in imported_by(event.node):
+            for name in absolute_imports(event.node):
                 imports[name] = None
                 if name in self._found.users_modules.files and name not in seen:
                     seen.add(name)

@@ -5,13 +5,18 @@ from __future__ import annotations
 import abc
 import argparse
 import collections
+import contextlib
+import contextvars
+import inspect
+import sys
+import threading
 import types
 import typing
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from acme_js import _bytecode
-from acme_js._fingerprint import Fingerprints
+from acme_js._fingerprint import Fingerprints, joined
 from acme_js._programs import definitions, program
 
 #: Deeper objects, and dicts with more entries, are compared and sent whole.
@@ -25,6 +30,7 @@ Step = tuple[str, Any]
 
 _DICTS = (dict, collections.defaultdict, collections.OrderedDict)
 _PLAIN_BASES = (object, abc.ABC, typing.Generic, types.SimpleNamespace, *argparse.Namespace.__mro__)
+_TEXTS = {module_state.ITEM: "[{!r}]", module_state.VALUE: ".get()", module_state.RESULT: "()"}
 
 
 class Place(NamedTuple):
@@ -47,11 +53,15 @@ class Place(NamedTuple):
     def is_cell(self) -> bool:
         return bool(self.steps[-1][0] == module_state.CELL)
 
+    @property
+    def is_result(self) -> bool:
+        return bool(self.steps[-1][0] == module_state.RESULT)
+
     def child(self, step: Step) -> Place:
         return Place(self.module, (*self.steps, step))
 
     def __str__(self) -> str:
-        texts = (f"[{x!r}]" if kind == module_state.ITEM else f".{x}" for kind, x in self.steps)
+        texts = (_TEXTS.get(kind, ".{}").format(key) for kind, key in self.steps)
         return self.module + "".join(texts)
 
 
@@ -62,8 +72,11 @@ class Snapshot(NamedTuple):
 
 
 class Snapshots:
-    def __init__(self) -> None:
+    """With ``fills_caches``, it calls a cached function to see its unchanged result."""
+
+    def __init__(self, fills_caches: bool = False) -> None:
         self._found = Fingerprints()
+        self._fills_caches = fills_caches
 
     def of(self, place: Place, value: Any) -> Snapshot:
         members = self.members(place, value)
@@ -89,7 +102,7 @@ class Snapshots:
         try:
             return self._found.of("", value).digest
         except TypeError:
-            return UNSENDABLE + self.kind(value)
+            return UNSENDABLE + self.kind(value) + _rows_in_memory(value)
 
     def members(self, place: Place, value: Any) -> dict[Step, Any] | None:
         """The parts of a value that can be replaced one by one, or None if it is a whole."""
@@ -102,8 +115,15 @@ class Snapshots:
             return {(module_state.ITEM, key): one for key, one in value.items()}
         if kind is types.FunctionType:
             return _members_of_function(value)
-        if kind in (staticmethod, classmethod, definitions.CACHED_FUNCTION):
+        if kind in (staticmethod, classmethod):
             return _attributes({"__wrapped__": value.__wrapped__})
+        if kind is definitions.CACHED_FUNCTION:
+            return {**_attributes({"__wrapped__": value.__wrapped__}), **self._result(place, value)}
+        if kind is contextvars.ContextVar:
+            is_set = value in contextvars.copy_context()
+            return {(module_state.VALUE, place.name): value.get()} if is_set else {}
+        if issubclass(kind, threading.local) or (place.is_result and kind not in _DICTS):
+            return _attributes(vars(value))
         if kind is property:
             return _attributes({"fget": value.fget, "fset": value.fset})
         if issubclass(kind, type):
@@ -119,11 +139,31 @@ class Snapshots:
             return _attributes(vars(value))
         return None
 
+    def _result(self, place: Place, cached: Any) -> dict[Step, Any]:
+        """The settings that a function such as ``get_settings()`` keeps in its cache."""
+        with contextlib.suppress(Exception):
+            is_there = self._fills_caches or cached.cache_info().currsize == 1
+            if is_there and not inspect.signature(cached).parameters:
+                result, files = cached(), self._found.users_modules.files
+                is_own = type(result).__module__ in files or type(result) in _PLAIN_BASES
+                if type(result) in _DICTS or (is_own and hasattr(result, "__dict__")):
+                    return {(module_state.RESULT, place.name): result}
+        return {}
+
     def places(self, place: Place, value: Any) -> Iterator[tuple[Place, Any]]:
         """Yields a value and all its members."""
         yield place, value
         for step, one in (self.members(place, value) or {}).items():
             yield from self.places(place.child(step), one)
+
+
+def _rows_in_memory(value: Any) -> str:
+    """A digest of an SQLite database without a file, whose rows a new import would not have."""
+    with contextlib.suppress(Exception):
+        if isinstance(value, sys.modules["sqlite3"].Connection):
+            [(*_, file), *_] = value.execute("pragma database_list")
+            return "" if file else joined(value.iterdump())
+    return ""
 
 
 def _attributes(members: dict[str, Any]) -> dict[Step, Any]:

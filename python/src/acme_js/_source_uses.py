@@ -148,6 +148,7 @@ def _statements(body: Iterable[ast.AST], prefix: str) -> Iterator[Statement]:
             name = prefix + node.name
             decorators = _uses_of(node.decorator_list)
             decorators.called |= decorators.named
+            decorators.receivers.update(x for one in node.decorator_list for x in _chain(one)[1:2])
             yield Statement([name], decorators, node)
             for kind, values in (("", node.args.defaults), ("kw", node.args.kw_defaults)):
                 if given := [one for one in values if one is not None]:
@@ -286,6 +287,7 @@ def _note_call(node: ast.Call, uses: Uses, local: set[str]) -> None:
         # IPython turns `%time setup()` into a call with the code as a text.
         for text in texts[1:]:
             uses.add(_uses_of(parse(text).body))
+        uses.called.update(texts[:1])
         uses.is_dynamic |= texts[:1] == ["run"]
     uses.is_dynamic |= name == "exec" or any(one.arg == "namespace" for one in node.keywords)
     if name not in _READERS:

@@ -23,6 +23,8 @@ from acme_js._programs import definitions, generators, pickler
 from acme_js._reach import Reach, origin_of
 from acme_js._snapshots import UNSENDABLE, Place, Snapshot, Snapshots, module_state
 
+_NOT_REMOVED = (module_state.VALUE, module_state.RESULT)
+
 
 class Change(NamedTuple):
     #: A function of ``module_state.py``.
@@ -122,6 +124,8 @@ class StoredState:
                 known[place] = None
             elif place.module in edited or self._may_be_stored(place, value):
                 doubtful.append(place)
+            elif self._authors.has_changed_context and _may_read_context(file, place.name):
+                doubtful.append(place)
         imported = freshly_imported(self._modules, self._imports, doubtful) if doubtful else {}
         for place in doubtful:
             # If the import has failed, sending a value is safe, but stopping the map is not.
@@ -197,6 +201,7 @@ class StoredState:
         else:
             inner = [Change(module_state.remove, place.child(x), None) for x in before.members]
             inner = [one for one in inner if one.place.steps[-1] not in members]
+            inner = [one for one in inner if one.place.steps[-1][0] not in _NOT_REMOVED]
             for step, one in members.items():
                 inner += self._differences(place.child(step), one, before.members.get(step))
             kept = [step for step in before.members if step in members]
@@ -297,6 +302,15 @@ class StoredState:
 
     def _is_copied(self, value: Any) -> bool:
         return not (generators.kind_of(value) or self._modules.home_of(value) or is_constant(value))
+
+
+def _may_read_context(file: ModuleFile, name: str) -> bool:
+    """Whether a variable, or a member of it, may come from the directory or the environment."""
+    return any(
+        statement.uses.named and not isinstance(statement.node, ast.ClassDef)
+        for statement in file.source.statements
+        if any(one.partition(".")[0] == name for one in statement.binds)
+    )
 
 
 def _is_mutable(value: Any) -> bool:

@@ -15,11 +15,14 @@ import unittest
 HERE = pathlib.Path(__file__).parent
 #: The scripts whose map must stop, with a word of the remedy.
 STOPS = {"duckdb_queries": "initializer="}
+#: Variables that must outdate a script's results when they are set.
+VARIABLES = {"pydantic_environment": {"LAB_FILTER__ORDER": "4"}}
 
 
 class Scripts(unittest.TestCase):
-    def run_as(self, way, folder):
-        env = {**os.environ, "WAY": way, "PYTHONPATH": str(HERE.parents[1] / "src")}
+    def run_as(self, way, folder, **variables):
+        env = {**os.environ, **variables, "WAY": way}
+        env |= {"PYTHONPATH": str(HERE.parents[1] / "src")}
         words = [sys.executable, "script.py"]
         return subprocess.run(words, cwd=folder, env=env, capture_output=True, text=True)
 
@@ -38,6 +41,8 @@ class Scripts(unittest.TestCase):
             else:
                 self.assertEqual(self.lines_of("map", folder), ["kept: 0", values])
                 self.assertEqual(self.lines_of("map", folder), ["kept: 2", values])
+            for name, value in VARIABLES.get(script.stem, {}).items():
+                self.assertIn(name, self.run_as("map", folder, **{name: value}).stderr)
 
 
 for path in (HERE / "scripts").glob("*.py"):

@@ -152,6 +152,44 @@ CASES = {
         },
         LAB + "lab.get(N)",
     ),
+    "cached_settings": (
+        {
+            "lab.py": "import functools\nclass S: k = 1\n@functools.cache\ndef get(): return S()\n"
+            "@functools.cache\ndef table(): return {'k': 1}\n"
+            "def fit(x): return get().k * x + table()['k']"
+        },
+        LAB + "mine = lab.get(); mine.k = N; lab.table()['k'] = N",
+    ),
+    "tried_cached_settings": (
+        {
+            "lab.py": "import functools, time\n@functools.cache\n"
+            "def get(): return {'k': 2, 'n': [time.time_ns()]}\ndef fit(x): return get()['k'] * x"
+        },
+        LAB + "work(1)",
+    ),
+    "context_and_thread": (
+        {
+            "lab.py": "import contextvars, threading\nK = contextvars.ContextVar('k', default=1)\n"
+            "own = threading.local()\ndef fit(x): return K.get() * x + getattr(own, 'k', 0)"
+        },
+        LAB + "lab.K.set(N); lab.own.k = N",
+    ),
+    "dispatch": (
+        {
+            "lab.py": "import functools\n@functools.singledispatch\ndef scale(x): return x\n"
+            "def fit(x): return scale(x)"
+        },
+        LAB + "@lab.scale.register\ndef _(x: int): return x * N",
+    ),
+    "context_changed_after_import": (
+        {
+            "lab.py": "import os, pathlib\nK, HERE = int(os.getenv('K', 1)), pathlib.Path.cwd()\n"
+            "def fit(x): return K * x + int((HERE / 'k').read_text())",
+            "k": "1",
+            "inner/k": "100",
+        },
+        LAB + "import os; os.environ['K'] = '9'; os.chdir('inner')",
+    ),
     "beside_what_the_import_makes": (OF_BUSY, "import busy\nwork = busy.fit\nbusy.RATE = N"),
     "tried": (OF_BUSY, "import busy, time\nwork = busy.fit\nwork(time.time()); print(busy.TABLE)"),
     "tried_helper": (
