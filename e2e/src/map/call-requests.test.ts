@@ -6,6 +6,7 @@ import { Client, each, LocalCluster, ParallelMap } from "@acme/client";
 import { afterAll, expect, it } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";
 import { itInSoak } from "../soak-mode.js";
+import { loadsIn, loggingCall } from "./gpu-shares.js";
 
 const root = mkdtempSync(join(tmpdir(), "acme-requests-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -43,6 +44,44 @@ it("runs as many programs at once as fit, each with GPUs of its own", async () =
   }
   expect(counts).toEqual({ a: 0, b: 1, c: 2, d: 2, e: 1 });
   expect(most).toBeGreaterThan(1);
+});
+
+it("runs four calls on a GPU if each needs a quarter", async () => {
+  const { acme } = project({ "call.sh": loggingCall(4) });
+  const words = ["-c", "sh call.sh {0} 0.25", "-i", "0:6", "--output", "none", "--local"];
+  const oneGpu = new AcmeCommand(acme.cwd, {
+    CUDA_VISIBLE_DEVICES: "5",
+    ACME_HOME: join(root, "home"),
+  });
+  const { exitCode, stderr } = await oneGpu.run(
+    "map",
+    ...words,
+    "--gpus-per-call",
+    "0.25",
+    "-w",
+    "6",
+  );
+  expect(exitCode, stderr).toBe(0);
+  expect(loadsIn(acme.lines("log"))).toMatchObject({ load: 1, calls: 4 });
+  expect(acme.lines("log")[0]).toMatch(/ 5$/);
+});
+
+itInSoak("overloads no GPU with shares and whole ones from a column", async () => {
+  const shares = [0.6, 0.6, 0.6, 0.6, 2, 0.25, 0.25, 1, 0];
+  const table = `id,gpus\n${shares.map((share, at) => `${at},${share}`).join("\n")}\n`;
+  const { acme } = project({ "t.csv": table, "call.sh": loggingCall(3) });
+  const words = ["-c", "sh call.sh {id} {gpus}", "-i", "t.csv", "--output", "none", "--local"];
+  const { exitCode, stderr } = await acme.run(
+    "map",
+    ...words,
+    "--gpus-per-call",
+    "{gpus}",
+    "-w",
+    "6",
+  );
+  expect(exitCode, stderr).toBe(0);
+  const { load, devices } = loadsIn(acme.lines("log"));
+  expect([load, Object.values(devices)]).toEqual([1, shares.map(Math.ceil)]);
 });
 
 itInSoak(

@@ -25,6 +25,8 @@ type Parser = (text: string, previous?: readonly string[]) => unknown;
 const parsers: Readonly<Record<NonNullable<MapOption["parse"]>, Parser>> = {
   count: parseCount,
   calls: (text) => (text === "doubtful" ? text : parseCountList(text)),
+  // The map says which numbers it takes.
+  number: (text) => (text.trim() === "" || Number.isNaN(Number(text)) ? text : Number(text)),
   seconds: parseSeconds,
   names: (text) => text.split(",").map((name) => name.trim()),
   repeatable: (text, previous = []) => [...previous, text],

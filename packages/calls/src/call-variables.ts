@@ -9,7 +9,7 @@ import { programVariablesText } from "./map/enter-program.js";
 export interface CallShare {
   readonly threads: number | undefined;
   readonly gpus: number | undefined;
-  /** If true, the call sees exactly `gpus` GPUs that no other running task uses, instead of its slot's GPUs. */
+  /** If true, the call sees the GPUs that are reserved for it, instead of its slot's GPUs. */
   readonly isExact?: boolean;
 }
 
@@ -21,7 +21,7 @@ export function setCallVariables({ threads, gpus, isExact }: CallShare): () => v
   const workerGpus = env.ACME_WORKER_GPUS;
   if (workerGpus && (gpus ?? 0) >= workerGpus.split(",").length)
     values.push(["CUDA_VISIBLE_DEVICES", workerGpus]);
-  const assignedGpus = gpus === 0 ? [] : runningTask()?.gpus?.slice(0, gpus);
+  const assignedGpus = gpus === 0 ? [] : runningTask()?.gpus?.slice(0, gpus && Math.ceil(gpus));
   if (isExact && assignedGpus) values.push(["CUDA_VISIBLE_DEVICES", assignedGpus.join(",")]);
   const overrides: Record<string, string> = Object.fromEntries(values);
   const previousValues = Object.keys(overrides).map((name) => [name, env[name]] as const);

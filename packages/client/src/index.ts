@@ -276,6 +276,7 @@ export type {
   MapJobOptions as JobWish,
   ProvideOptions,
 } from "./provide-options.js";
+export { callsPerGpu } from "./provide-options.js";
 export { kwargs, type PythonFunction, python } from "./python/python-function.js";
 export { calledFromShell } from "./python/shell-inputs.js";
 export { ReportError } from "./report.js";

@@ -6,7 +6,7 @@ import { machineMemoryBytes } from "@acme/runtime";
 import { formatBytes, pluralize } from "@acme/runtime/text";
 import { NoClusterError } from "./errors.js";
 import { optionLimits } from "./parallel-map/options/limits.js";
-import type { ProvideOptions } from "./provide-options.js";
+import { callsPerGpu, type ProvideOptions } from "./provide-options.js";
 
 export interface Machine {
   readonly cpus: number;
@@ -45,7 +45,9 @@ export function localSize(clusterRequest: ProvideOptions, machine: Machine): Loc
   let maxCalls = Number.POSITIVE_INFINITY;
   for (const [needed, available, format, hint] of amounts) {
     if (!needed) continue;
-    maxCalls = Math.min(maxCalls, Math.floor(available / needed));
+    // Only GPUs have shares, and a call never gets parts of two.
+    const fitting = needed < 1 ? available * callsPerGpu(needed) : Math.floor(available / needed);
+    maxCalls = Math.min(maxCalls, fitting);
     if (maxCalls > 0) continue;
     const purpose =
       clusterRequest.neededBy === undefined ? "" : `, too little for ${clusterRequest.neededBy}`;
@@ -61,12 +63,16 @@ export function localSize(clusterRequest: ProvideOptions, machine: Machine): Loc
   // With GPUs, run one call per worker, because threads cannot be restricted to separate GPUs.
   const callsPerWorker =
     gpus > 0 ? 1 : Math.max(1, Math.floor(concurrentCalls / Math.max(1, nWorkers)));
-  const devices = (k: number) => machine.gpus.slice(k * gpus, (k + 1) * gpus);
+  const devices = (k: number) => {
+    const first = gpus < 1 ? k % machine.gpus.length : k * gpus;
+    return machine.gpus.slice(first, first + Math.ceil(gpus));
+  };
   return {
     nWorkers,
     threadsPerWorker: cpus * callsPerWorker,
     memoryLimit: memPerWorker,
     gpus: gpus === 0 ? undefined : Array.from({ length: nWorkers }, (_, k) => devices(k)),
+    ...(gpus > 0 && gpus < 1 && { resources: { GPU: gpus } }),
   };
 }
 

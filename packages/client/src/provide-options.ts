@@ -10,7 +10,7 @@ export interface CallNeeds {
   readonly cpus?: number | undefined;
   /** Memory in bytes, including the worker's own overhead. */
   readonly memoryBytes?: number | undefined;
-  /** Number of GPUs. */
+  /** Number of GPUs, or a share of one such as 0.25. */
   readonly gpus?: number | undefined;
 }
 
@@ -126,3 +126,6 @@ export const provideNames = Object.keys({
   isQuiet: true,
   signal: true,
 } satisfies AllOptions<ProvideOptions>);
+
+/** @internal How many calls run on one GPU. The tolerance keeps 1 / (1 / 93) from being 92. */
+export const callsPerGpu = (gpus = 1): number => Math.max(1, Math.floor(1 / (gpus || 1) + 1e-9));

@@ -317,7 +317,7 @@ export class LocalCluster implements Cluster {
     const gpus = this.#freeGpus.shift();
     const gpuOptions = gpus && {
       gpus,
-      resources: { ...this.#workerTemplate.resources, GPU: gpus.length },
+      resources: { GPU: gpus.length, ...this.#workerTemplate.resources },
     };
     const nanny = await startNanny({
       listen: this.#workerTemplate.listen,

@@ -16,10 +16,11 @@ import { prologueFailures, prologueFailuresPath, watchedPrologue } from "../prol
 import type { SchedulerHandle } from "../scheduler/scheduler-option.js";
 import { readTail } from "../shell/job-logs.js";
 import { shellLimits } from "../shell/limits.js";
+import { gpuShareResource } from "../sites/gpu-shares.js";
 import { workerCommand } from "../worker-command.js";
 import { allocationLimits } from "./limits.js";
 import { NodeStep } from "./node-step.js";
-import type { NodeWorkers } from "./placement.js";
+import { type NodeWorkers, usedGpus } from "./placement.js";
 import { stepCommand, stepLines } from "./step-command.js";
 
 export interface AllocationParts {
@@ -139,8 +140,8 @@ export class AllocationCluster implements ClusterHandle {
       processes: count,
       cores: count * cpus,
       memoryBytes: memoryBytes && count * memoryBytes,
-      gpus: count * gpus,
-      resources: { ...baseJob.resources, ...resources },
+      gpus: usedGpus(workers),
+      resources: { ...baseJob.resources, ...gpuShareResource(gpus), ...resources },
       // Multiple workers require nannies, which are also the only way to restart a single worker.
       nanny: true,
       prologue: watchedPrologue(baseJob.prologue, prologueFailuresPath(directory.name)),

@@ -1,5 +1,5 @@
 // Computes the number and size of the workers on each node of an allocation.
-import { localResources, mapLimits, type ProvideOptions } from "@acme/client";
+import { callsPerGpu, localResources, mapLimits, type ProvideOptions } from "@acme/client";
 import { formatBytes, pluralize } from "@acme/runtime/text";
 import { AllocationError } from "../errors.js";
 import { requestedCallMemory } from "../sites/map-jobs.js";
@@ -13,6 +13,7 @@ export interface NodeWorkers {
   readonly cpus: number;
   /** Null if there is no limit. */
   readonly memoryBytes: number | null;
+  /** May be a share of one. */
   readonly gpus: number;
   /** Set only for a worker that has the whole node and runs calls of different sizes. */
   readonly resources?: Readonly<Record<string, number>>;
@@ -28,6 +29,10 @@ type PlacementRequest = Pick<
   ProvideOptions,
   "needs" | "workers" | "calls" | "memPerWorker" | "callsDiffer" | "optionStyle"
 >;
+
+/** The GPUs that a node's workers use together. Those with shares spread over all that there are. */
+export const usedGpus = ({ node, count, gpus }: NodeWorkers): number =>
+  gpus > 0 && gpus < 1 ? Math.min(count, node.gpus) : count * gpus;
 
 /**
  * Places one worker for each call that fits, up to `workers` and the number of calls. If calls differ in
@@ -141,7 +146,7 @@ function overheadLoss(nodes: readonly AllocatedNode[], request: PlacementRequest
 
 function nodeCapacity({ cpus, memoryBytes, gpus }: AllocatedNode, size: Size): number {
   const byMemory = size.memoryBytes && memoryBytes ? memoryBytes / size.memoryBytes : Infinity;
-  const byGpus = size.gpus ? gpus / size.gpus : Infinity;
+  const byGpus = size.gpus ? (gpus * callsPerGpu(size.gpus)) / Math.ceil(size.gpus) : Infinity;
   return Math.floor(Math.min(cpus / size.cpus, byMemory, byGpus));
 }
 

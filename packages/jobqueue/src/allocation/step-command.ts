@@ -5,7 +5,7 @@ import { enclosingArrayVariables } from "../array-variables.js";
 import type { Command } from "../drivers/driver.js";
 import { commandEnvironment } from "../shell/command-environment.js";
 import type { AllocatedNode, Environment } from "./nodes.js";
-import type { NodeWorkers } from "./placement.js";
+import { type NodeWorkers, usedGpus } from "./placement.js";
 
 /** @param script - the command that runs a script which begins with {@link stepLines} */
 export function stepCommand(
@@ -61,7 +61,8 @@ const stepVariablePattern =
   "SLURM_(STEP_?[A-Z_]*|SRUN_COMM_[A-Z]*|CPU_BIND[A-Z_]*|MPI_TYPE|DISTRIBUTION|NTASKS|NPROCS|OOM_KILL_STEP)";
 
 /** Returns the script lines that precede the prologue. */
-export function stepLines({ node, count, cpus, gpus, resources }: NodeWorkers): string[] {
+export function stepLines(workers: NodeWorkers): string[] {
+  const { node, cpus, gpus, resources } = workers;
   const name = shellQuote(node.name);
   return [
     // Exit when srun's input closes, which happens when the map exits or is killed. The subshell hides the
@@ -77,7 +78,7 @@ export function stepLines({ node, count, cpus, gpus, resources }: NodeWorkers): 
     // Leave the CPU count unset if calls of different sizes share a worker, since no single value is right.
     ...(resources === undefined ? [`export SLURM_CPUS_PER_TASK=${cpus}`] : []),
     // Hide surplus GPUs, because the workers divide all visible GPUs among themselves.
-    ...(gpus === 0 ? [] : [limitGpus(count * gpus)]),
+    ...(gpus === 0 ? [] : [limitGpus(usedGpus(workers))]),
   ];
 }
 

@@ -232,6 +232,7 @@ export function configuredJob(system: BatchSystem, config: Config) {
     queue: optionalText(find("queue")),
     account: optionalText(find("account")) ?? optionalText(find("project")),
     memoryBytes: readBytes(find("memory")),
+    resources: readNumbers(find("resources")),
     /** Whether the memory request is given verbatim, so that nothing can be added to it. */
     isMemoryFixed: (find("jobMemory").value ?? find("resourceSpec").value) !== null,
   };

@@ -7,6 +7,7 @@ import { definedOnly } from "@acme/runtime/values";
 import * as clusters from "../batch-clusters.js";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";
+import { eachText, jobNeeds } from "./gpu-shares.js";
 import { awaitFirstWorker, coordinatorMemoryMib, jobOptionsFor, startsEmpty } from "./map-jobs.js";
 import { coordinatorText, mib, parseMemory } from "./memory-request.js";
 import { StatusLine } from "./status-line.js";
@@ -38,7 +39,7 @@ export const batchProviders: readonly ClusterProvider[] = systems.map(
         coordinatorMemoryMib(request),
         (options.coordinatorBytes ?? 0) / mib,
       );
-      const workerSizeText = `${sizeText(options)} each${coordinatorNote}`;
+      const workerSizeText = `${sizeText(options)} ${eachText(options.processes)}${coordinatorNote}`;
       if (startsEmpty(request)) return clusterClass.start({ ...options, nWorkers: undefined });
       line.print(`asking ${title} for ${pluralize(options.nWorkers, "worker")}: ${workerSizeText}`);
       return awaitFirstWorker(await clusterClass.start(options), line, request);
@@ -46,10 +47,10 @@ export const batchProviders: readonly ClusterProvider[] = systems.map(
   }),
 );
 
-/** Returns a map's cluster options, with one call per job. Unspecified options come from the configuration. */
+/** Returns a map's cluster options, with one call per worker. Unspecified options come from the configuration. */
 export function batchOptionsFor(system: BatchSystem, request: ProvideOptions) {
-  const { cpus = 1, memoryBytes = request.memPerWorker } = request.needs ?? {};
-  const memoryMib = memoryBytes === undefined ? null : parseMemory(memoryBytes);
+  const { workers, cpus, memory } = jobNeeds(request);
+  const memoryMib = memory === undefined ? null : parseMemory(memory);
   const job = jobOptionsFor(system, request);
   const { configured } = job;
   const userDirectives = [configured.directives, request.jobOptions ?? []].flat();
@@ -70,7 +71,7 @@ export function batchOptionsFor(system: BatchSystem, request: ProvideOptions) {
       jobExtraDirectives: directives.length === 0 ? undefined : directives,
     }),
     cores: cpus,
-    processes: 1,
+    processes: workers,
     nWorkers: mapWorkerCount(request) ?? 1,
   } satisfies JobQueueOptions;
 }

@@ -2,6 +2,7 @@
 import { pluralize } from "@acme/runtime/text";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { directedMib, lastValue, requestedGpus } from "../drivers/sbatch-options.js";
+import { eachText } from "./gpu-shares.js";
 import { siteLimits } from "./limits.js";
 import {
   coordinatorText,
@@ -94,7 +95,7 @@ function sizeAsRequested(setup: Setup, request: JobRequest, context: SizingConte
   const slots = setup.isForOneCall
     ? { cores: setup.coresPerWorker ?? 1, jobCpu: cores }
     : { cores };
-  const workerSizeText = `${workerText(cores, memoryMib, setup)} each${coordinatorText(coordinatorMib, addedMib)}`;
+  const workerSizeText = `${workerText(cores, memoryMib, setup)} ${eachText(setup.isForOneCall ? processes : 1)}${coordinatorText(coordinatorMib, addedMib)}`;
   const job = { cores, gpus: setup.cluster.gpus ?? 0, memoryMib: setsMemory ? memoryMib : null };
   return {
     options: {
@@ -138,7 +139,11 @@ function sizeForWholeNodes(
     const memoryMib = Math.min(node.memoryMib, limit) - marginMib - coordinatorMib;
     return { ...node, memoryMib, gpus: Math.min(node.gpus, requestedGpus(directives) ?? Infinity) };
   });
-  const filling = fillNodes(nodes, worker, demand);
+  // Workers that share a GPU are sized and placed as one.
+  const sharing = setup.processes;
+  const inGroups = (count: number | undefined) => count && Math.ceil(count / sharing);
+  const groups = { workers: inGroups(demand.workers), calls: inGroups(demand.calls) };
+  const filling = fillNodes(nodes, worker, groups);
   if (filling === undefined) return undefined;
   const { workers, smallest } = filling;
   // The default memory is per CPU, so scale it by the number of hardware threads per core.
@@ -154,16 +159,16 @@ function sizeForWholeNodes(
     // One call's OOM must not kill the node's other workers. Releases without `OOMKillStep` reject this
     // option.
     ...(context.endsJobsOnOom && { jobExtraDirectives: ["--oom-kill-step=0", ...directives] }),
-    processes: workers,
-    nWorkers: filling.nodes * workers,
+    processes: workers * sharing,
+    nWorkers: filling.nodes * workers * sharing,
   };
   const location = `${pluralize(filling.nodes, "whole node")}${partitionText(context)}`;
-  const workerSizeText = `${workerText(cores, workerMib, setup)} each`;
+  const workerSizeText = `${workerText(cores, workerMib, setup)} ${eachText(sharing)}`;
   const reserveText =
     coordinatorMib === 0 ? "" : `, leaving ${coordinatorMib} MiB for the coordinator`;
   return {
     options,
-    text: `${location}, with ${pluralize(workers, "worker")} per node: ${workerSizeText}${reserveText}`,
+    text: `${location}, with ${pluralize(workers * sharing, "worker")} per node: ${workerSizeText}${reserveText}`,
   };
 }
 

@@ -8,6 +8,7 @@ import type { BatchSystem } from "../drivers/driver.js";
 import type { JobQueueCluster } from "../job-queue-cluster.js";
 import { configuredJob } from "../options/resolve-job.js";
 import { awaitWorkers } from "./await-workers.js";
+import { gpuShareResource } from "./gpu-shares.js";
 import { siteLimits } from "./limits.js";
 import { type CallMemory, mib } from "./memory-request.js";
 import type { StatusLine } from "./status-line.js";
@@ -61,7 +62,10 @@ export function jobOptionsFor(system: BatchSystem, request: ProvideOptions) {
     prologue === undefined ? undefined : [...configured.prologue, prologue].flat();
   const scheduler = kept && ({ in: "process", kept } as const);
   const jobName = configured.jobName === null ? jobNameFor(system, request.jobName) : undefined;
-  const options = { jobName, walltime, account, jobScriptPrologue, gpus: needs?.gpus, scheduler };
+  const share = gpuShareResource(needs?.gpus);
+  const resources = share && { ...configured.resources, ...share };
+  const gpus = needs?.gpus && Math.ceil(needs.gpus);
+  const options = { jobName, walltime, account, jobScriptPrologue, gpus, resources, scheduler };
   const { isOneOfSeveral: sharesQuota, delayedStart } = request;
   return { options: definedOnly({ ...options, sharesQuota, delayedStart }), configured };
 }

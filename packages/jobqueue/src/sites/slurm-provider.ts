@@ -10,6 +10,7 @@ import type { Wording } from "@acme/runtime/text";
 import { CommandError, JobClusterError, lacksBatchSystem } from "../errors.js";
 import { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
+import { jobNeeds } from "./gpu-shares.js";
 import {
   coordinatorMemoryMib,
   jobOptionsFor,
@@ -83,7 +84,8 @@ export const slurmProvider: ClusterProvider = {
       isForOneCall: request.needs !== undefined,
       script: request.script,
       ranks: request.ranks,
-      call: requestedCallMemory(request),
+      // Advice on the memory of a call assumes that it has a job to itself.
+      call: options.processesPerWorker ? undefined : requestedCallMemory(request),
       coordinatorMib: coordinatorMemoryMib(request),
       startsEmpty: startsEmpty(request),
       demand: {
@@ -105,6 +107,7 @@ export function toSetupOptions(request: ProvideOptions): SetupOptions {
   const { partition, needs, setupTimeout: timeout, interactive, jobOptions } = request;
   const { options, configured } = jobOptionsFor("slurm", request);
   const { directives } = configured;
+  const job = jobNeeds(request);
   return {
     nWorkers: mapWorkerCount(startsEmpty(request) ? { calls: request.calls } : request),
     partition,
@@ -113,8 +116,9 @@ export function toSetupOptions(request: ProvideOptions): SetupOptions {
     ...options,
     ...(directives.length > 0 && { jobExtraDirectives: directives }),
     ...((request.isTrial || request.isOneOfSeveral) && { nWorkersStartup: 0 }),
-    memPerWorker: needs?.memoryBytes ?? request.memPerWorker,
-    ...(needs && { coresPerWorker: needs.cpus ?? 1 }),
+    memPerWorker: job.memory,
+    ...(needs && { coresPerWorker: job.cpus }),
+    ...(job.workers > 1 && { processesPerWorker: job.workers }),
     ...(jobOptions !== undefined && { jobExtra: [jobOptions].flat() }),
   };
 }

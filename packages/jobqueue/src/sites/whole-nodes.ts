@@ -70,7 +70,7 @@ function bestWorkersPerJob(fits: readonly number[]): number {
 }
 
 /** Returns the workers per node for at most `limit` in total. Uses an extra node only if that runs more calls. */
-function workersWithinLimit(limit: number, fit: number): number {
+export function workersWithinLimit(limit: number, fit: number): number {
   const nodes = Math.ceil(limit / fit);
   const perNode = Math.floor(limit / nodes);
   return perNode * nodes > fit * (nodes - 1) ? perNode : fit;

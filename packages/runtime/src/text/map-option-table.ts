@@ -134,10 +134,10 @@ const resources = {
   },
   gpusPerCall: {
     flag: "--gpus-per-call <n>",
-    help: "GPUs of each call, or a {column}; sets CUDA_VISIBLE_DEVICES",
-    parse: "count",
+    help: "GPUs of each call, such as 1 or 0.25, or a {column}; sets CUDA_VISIBLE_DEVICES",
+    parse: "number",
     python: "gpus_per_call",
-    check: "count",
+    check: "gpus",
     kept: true,
     perCall: true,
   },

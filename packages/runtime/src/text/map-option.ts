@@ -5,6 +5,7 @@ export type OptionCheck =
   | "boolean"
   | "choice"
   | "count"
+  | "gpus"
   | "gracePeriod"
   | "interpreter"
   | "lines"
@@ -31,7 +32,7 @@ export interface MapOption {
   /** The flag's line in `--help`. */
   readonly help?: string;
   /** How the flag's text is converted. `"names"` and `"calls"` split at commas. Default: not at all. */
-  readonly parse?: "count" | "calls" | "names" | "repeatable" | "seconds";
+  readonly parse?: "count" | "calls" | "names" | "number" | "repeatable" | "seconds";
   /** The allowed values of the flag, and of the check `"choice"`. */
   readonly choices?: readonly string[];
   /** The value of the flag if it is not given. */

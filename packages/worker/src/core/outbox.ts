@@ -29,8 +29,8 @@ export interface ExecuteInstruction {
   executor: ExecutorKind;
   /** Whether to run the task alone in a child process, because it was on a worker that died. */
   isolate: boolean;
-  /** The amount of the `GPU` resource reserved for the task. */
-  gpus?: number | undefined;
+  /** The positions of the task's GPUs among the worker's, if it has asked for any. */
+  gpus?: readonly number[] | undefined;
 }
 
 export type ExecInstruction =

@@ -4,6 +4,7 @@
 // could start sooner in another slot, or if the worker pauses.
 import type { WireKey } from "@acme/protocol";
 import type { SlotNumber } from "./events.js";
+import { amountTolerance, chooseGpus, noGpus } from "./gpus.js";
 import { type Core, findTask, isUnstarted, type SlotState, send } from "./state.js";
 import {
   type Computation,
@@ -49,10 +50,13 @@ function bestTask(core: Core): Task | null {
 
 function resourcesSuffice(core: Core, task: Task): boolean {
   for (const [name, amount] of task.computation?.resources ?? []) {
-    if ((core.state.available.get(name) ?? 0) < amount) return false;
+    if ((core.state.available.get(name) ?? 0) < amount - amountTolerance) return false;
   }
-  return true;
+  return gpusFor(core, task) !== null;
 }
+
+const gpusFor = ({ state }: Core, task: Task): readonly number[] | null =>
+  chooseGpus(task.computation!, state.options.resources.get("GPU") ?? 0, state.executions.values());
 
 function hasSpilledInputs(task: Task): boolean {
   for (const input of task.dependencies) if (input.location !== "memory") return true;
@@ -95,6 +99,7 @@ function assignToSlot(core: Core, task: Task, slot: SlotState): void {
     slot: slot.slot,
     extraSlots: computation.slots > 1 ? pickExtraSlots(core, slot, computation.slots - 1) : noSlots,
     computation,
+    gpus: computation.resources === null ? noGpus : (gpusFor(core, task) ?? noGpus),
     expectedMs: expectedDurationMs(computation),
     startedMs: core.nowMs,
     aborted: false,
@@ -119,7 +124,7 @@ function assignToSlot(core: Core, task: Task, slot: SlotState): void {
     dependencies: task.dependencies.length === 0 ? noKeys : task.dependencies.map((d) => d.key),
     executor: computation.executor,
     isolate: computation.isolate,
-    gpus: computation.resources?.get("GPU"),
+    gpus: execution.gpus.length === 0 ? undefined : execution.gpus,
   });
 }
 

@@ -49,6 +49,8 @@ export interface Execution {
   readonly extraSlots: readonly SlotNumber[];
   /** Kept to release the resources and update the template's duration when the execution ends. */
   readonly computation: Computation;
+  /** The positions of its GPUs among the worker's. */
+  readonly gpus: readonly number[];
   /** Null if unknown, in which case nothing is queued behind this execution. */
   readonly expectedMs: number | null;
   /** When the execution reached the front of its slot's queue. */

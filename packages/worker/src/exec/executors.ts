@@ -218,16 +218,14 @@ export class Executors {
       assert(value !== undefined, `input ${dependency} of ${key} is not in memory`);
       return value;
     });
-    const gpus = this.#pickFreeGpus(instruction);
+    const gpus = this.#deviceNames(instruction);
     return { instruction, template, frames, inputs, gpus, cell: -1, cancelled: false };
   }
 
-  /** Picks unused GPUs. The core enforces the `GPU` resource, so enough are free unless tasks share devices. */
-  #pickFreeGpus({ gpus: count }: ExecuteInstruction): string[] | undefined {
-    if (!count || !Number.isInteger(count)) return undefined;
-    const inUse = [...this.#executions.values()].flatMap(({ gpus }) => gpus ?? []);
-    const freeDevices = this.#options.gpus?.filter((device) => !inUse.includes(device)) ?? [];
-    return freeDevices.length < count ? undefined : freeDevices.slice(0, count);
+  /** Undefined if the worker offers more of the resource `GPU` than it has devices. */
+  #deviceNames({ gpus: positions }: ExecuteInstruction): string[] | undefined {
+    const names = positions?.map((at) => this.#options.gpus?.[at]);
+    return names?.every((name) => name !== undefined) ? names : undefined;
   }
 
   #getSlot(instruction: ExecuteInstruction): Slot {

@@ -280,8 +280,12 @@ function taskOptions({ options }: MapDefinition, needsProcess: boolean): TaskOpt
  * thread sees all GPUs.
  */
 const sharesGpus = ({ inputs: { requests }, options }: MapDefinition): boolean =>
-  hasPerCallSizes(requests) &&
-  Boolean(requests?.gpusPerCall ?? taskResources(options).resources?.GPU);
+  callsNeedGpuShare(options) ||
+  (hasPerCallSizes(requests) &&
+    Boolean(requests?.gpusPerCall ?? taskResources(options).resources?.GPU));
+
+const callsNeedGpuShare = ({ gpusPerCall = 0 }: MapDefinition["options"]): boolean =>
+  gpusPerCall > 0 && gpusPerCall < 1;
 
 /** Returns the threads and GPUs of each call, or undefined if calls keep the environment variables of their slot. */
 export function callResourcesFor({ fn, options }: MapDefinition): CallShare | undefined {
@@ -289,7 +293,8 @@ export function callResourcesFor({ fn, options }: MapDefinition): CallShare | un
   const ranks = commandSpec(fn)?.ranks ?? options.ranks ?? 1;
   const gpus = taskResources(options).resources?.GPU;
   if (cpus === undefined && !gpus) return undefined;
-  return { threads: cpus && Math.max(1, Math.floor(cpus / ranks)), gpus };
+  const threads = cpus && Math.max(1, Math.floor(cpus / ranks));
+  return { threads, gpus, ...(callsNeedGpuShare(options) && { isExact: true }) };
 }
 
 function limitsOfCall(definition: MapDefinition, index: number): SentCalls["limits"] {

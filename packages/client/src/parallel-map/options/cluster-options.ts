@@ -25,7 +25,7 @@ export interface MapClusterOptions extends MapJobOptions {
   readonly memPerCall?: string | number | undefined;
   /** Upper limit for retrying out-of-memory calls in batch jobs with double the memory. */
   readonly maxMem?: string | number | undefined;
-  /** Number of GPUs per call. Sets `resources.GPU` and the call's `CUDA_VISIBLE_DEVICES`. */
+  /** Number of GPUs per call, or a share of one such as 0.25. Sets `resources.GPU` and the call's `CUDA_VISIBLE_DEVICES`. */
   readonly gpusPerCall?: number | undefined;
   /** Number of workers to start. Default: one per core locally; on a batch system one per call, up to 100. */
   readonly nWorkers?: number | undefined;
@@ -85,10 +85,11 @@ function callNeeds(options: ResourceOptions): CallNeeds | undefined {
   const { slots, memoryBytes, resources } = taskResources(options);
   // If the user set the worker size, assume that it already allows for `slots` and `memoryBytes`.
   const hasWorkerSize = options.memPerWorker !== undefined;
+  const gpus = resources?.GPU ?? 0;
   const needs = definedOnly({
     cpus: hasWorkerSize ? options.cpusPerCall : slots,
     memoryBytes: hasWorkerSize || !memoryBytes ? undefined : memoryBytes + optionLimits.workerBytes,
-    gpus: Math.ceil(resources?.GPU ?? 0) || undefined,
+    gpus: (gpus < 1 ? gpus : Math.ceil(gpus)) || undefined,
   });
   return Object.keys(needs).length === 0 ? undefined : needs;
 }

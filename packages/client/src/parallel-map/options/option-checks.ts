@@ -37,6 +37,11 @@ function isResumeOptions(value: unknown): boolean {
 const checks: Readonly<Record<Exclude<OptionCheck, "choice">, Check>> = {
   boolean: { isValid: isBoolean, expected: "true or false" },
   count: { isValid: isNonNegativeInteger, expected: "a whole number of at least 0" },
+  gpus: {
+    isValid: (value) =>
+      isNonNegativeInteger(value) || (typeof value === "number" && value > 0 && value < 1),
+    expected: "a whole number of at least 0, or a share of one GPU such as 0.25",
+  },
   gracePeriod: { isValid: isGracePeriod, expected: gracePeriodRangeText },
   interpreter: {
     isValid: (value) => value === true || isNonEmptyString(value),

@@ -31,7 +31,7 @@ export interface PerCallOptions<A extends readonly unknown[] = never> {
   readonly cpusPerCall?: number | ((...args: A) => number) | undefined;
   /** Memory of each call, in bytes or such as `"8 GB"`. */
   readonly memPerCall?: string | number | ((...args: A) => string | number) | undefined;
-  /** Number of GPUs of each call; may be 0. */
+  /** Number of GPUs of each call; may be 0, or a share of one such as 0.25. */
   readonly gpusPerCall?: number | ((...args: A) => number) | undefined;
   /** Time limit for each attempt of a call, in milliseconds. */
   readonly timeLimitMs?: number | ((...args: A) => number) | undefined;
