@@ -1,9 +1,11 @@
 // Calls that disturb each other through a file fail, in real workers. They take turns by marker files.
+import { execFile, execSync } from "node:child_process";
 import fs from "node:fs";
+import { promisify } from "node:util";
 import { Client, command, LocalCluster, ParallelMap } from "@acme/acme";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { TestFolder } from "../cluster-processes/processes.js";
-import { firstInCi } from "../soak-mode.js";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 
 const root = new TestFolder();
 let client: Client;
@@ -47,6 +49,25 @@ it.for(
   fs.writeFileSync(root.file("turns.sh"), script);
   const program = command("sh", [root.file("turns.sh"), "{0}", "{1}"]);
   expect(await errorsOf(program)).toEqual(expected);
+});
+
+itInSoak("a JavaScript function whose child process reads an overwritten file", async () => {
+  for (const [isSync, name, expected] of [
+    [true, "tmp.txt", overwritten],
+    [false, "tmp.txt", overwritten],
+    [true, "wrote0", []],
+  ] as const) {
+    const errors = await errorsOf(async (i, cwd) => {
+      const after = (marker: string) => `until [ -e ${marker} ]; do sleep 0.02; done`;
+      if (i === 1) execSync(after("wrote0"), { cwd });
+      fs.writeFileSync(`${cwd}/tmp.txt`, `${i}`);
+      fs.writeFileSync(`${cwd}/wrote${i}`, "");
+      const script = `${after("wrote1")}; cat ${name}`;
+      if (isSync) execSync(script, { cwd });
+      else await promisify(execFile)("sh", ["-c", script], { cwd });
+    });
+    expect(errors).toEqual(expected);
+  }
 });
 
 it("a JavaScript function that overwrites another call's file", async () => {

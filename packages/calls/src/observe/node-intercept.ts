@@ -11,7 +11,12 @@ export interface HookContext {
 export type AnyFunction = (...args: unknown[]) => unknown;
 
 /** @param proceed - calls the original with `args`, whose items the hook may replace first */
-export type Interceptor = (args: unknown[], proceed: () => unknown, trap: AnyFunction) => unknown;
+export type Interceptor = (
+  args: unknown[],
+  proceed: () => unknown,
+  trap: AnyFunction,
+  self?: unknown,
+) => unknown;
 
 /**
  * Does nothing if this version of Node lacks the function. A proxy keeps the original's name, length,
@@ -21,7 +26,7 @@ export function intercept(holder: object, name: string, interceptor: Interceptor
   const original: unknown = Reflect.get(holder, name);
   if (typeof original !== "function") return;
   const apply = (target: AnyFunction, self: unknown, args: unknown[]): unknown =>
-    interceptor(args, () => Reflect.apply(target, self, args), apply as AnyFunction);
+    interceptor(args, () => Reflect.apply(target, self, args), apply as AnyFunction, self);
   const construct = (target: AnyFunction, args: unknown[], newTarget: unknown): object => {
     const proceed = () => Reflect.construct(target, args, newTarget as AnyFunction);
     return interceptor(args, proceed, construct as AnyFunction) as object;
