@@ -28,6 +28,25 @@ writeProject(folder, {
     export const study = async (inputs) =>
       process.argv[2] ? inputs.map(amplify) :
         await new ParallelMap(amplify, inputs).compute({ output: "memory", local: true });`,
+  "lazy.mjs": `export class Config {
+      static #one; gain = 1; bias = 0;
+      static get() { return (Config.#one ??= new Config()); }
+      setBias(to) { this.bias = to; }
+    }
+    let model;
+    export function getModel(scale = 1) { if (!model) model = { scale, calls: 0 }; return model; }
+    export const registry = new Map([["m", (x) => x]]);
+    export function predict(x) {
+      getModel().calls++;
+      return registry.get("m")(x) * Config.get().gain * getModel().scale + Config.get().bias;
+    }`,
+  "plugin-2.mjs": 'import { registry } from "./lazy.mjs"; registry.set("m", (x) => 2 * x);',
+  "early.mjs": `import { join } from "node:path";
+    const GAIN = Number(process.env.GAIN ?? 1), { UNIT = "m" } = process.env;
+    const data = join(process.cwd(), "data");
+    export const options = { level: process.env.LEVEL ?? "low", cache: new Map() };
+    export const gained = (x) => x * GAIN, withUnit = (x) => x + UNIT, located = (x) => data + x;`,
+  "variables.mjs": 'process.env.GAIN = "2";',
   "helper.cjs": 'const markup = require("markup"); markup.addMark("!"); exports.help = 1;',
   "model.cjs": `const fs = require("fs");
     const markup = require("markup");
@@ -112,6 +131,24 @@ describe.concurrent("a map equals the loop", { timeout }, () => {
         `${imports} setScale(4); config["rate"] = 2; ${print("mapOver(fit, [1])")}`,
       ],
       [
+        "with lazy singletons",
+        `import { Config, getModel, predict } from "./lazy.mjs";
+        const config = Config.get(); config.gain = 2; Config.get().setBias(1);
+        const model = getModel(5); predict(1); ${print("mapOver(predict, [1, 2])")}`,
+      ],
+      [
+        "with a plugin of a computed name",
+        `import { predict } from "./lazy.mjs";
+        for (const name of [2]) await import("./plugin-" + name + ".mjs");
+        ${print("mapOver(predict, [1, 2])")}`,
+      ],
+      [
+        "with variables that are set before a module reads them",
+        `import "./variables.mjs"; import { gained, options } from "./early.mjs";
+        process.env.UNIT = "unused"; options.level = "high";
+        ${print("mapOver((x) => gained(x) + options.level, [1, 2])")}`,
+      ],
+      [
         "with a named import that sets up",
         `${imports} import { help } from "./helper.cjs"; ${print("mapOver(fit, [help])")}`,
       ],
@@ -174,6 +211,31 @@ describe.concurrent("a map stops", { timeout }, () => {
         "for set-up from the clock",
         "markup.use({ tag: Date.now() }); await mapOver(fit, [1]);",
         /another value/,
+      ],
+      [
+        "for a variable that is set after a module has read it",
+        'import { gained } from "./early.mjs"; process.env.GAIN = "2"; await mapOver(gained, [1]);',
+        /computed 'GAIN' from the environment/,
+      ],
+      [
+        "for such a variable in a pattern",
+        'import { withUnit } from "./early.mjs"; process.env.UNIT = "s"; await mapOver(withUnit, [1]);',
+        /computed 'UNIT' from the environment/,
+      ],
+      [
+        "for such a variable in an exported object",
+        'import { options } from "./early.mjs"; process.env.LEVEL = "high"; await mapOver(() => options.level, [1]);',
+        /computed 'options' from the environment/,
+      ],
+      [
+        "for a directory that a module has kept",
+        'import { located } from "./early.mjs"; process.chdir("node_modules"); await mapOver(located, [1]);',
+        /computed 'data' from the environment/,
+      ],
+      [
+        "for a singleton that an earlier call has made",
+        'import { getModel, predict } from "./lazy.mjs"; predict(1); getModel(5); await mapOver(predict, [1]);',
+        /'model.scale' has another value/,
       ],
       ["for a counter in a module", "await mapOver((x) => x + nextId(), [1]);", /changes 'ids'/],
       [

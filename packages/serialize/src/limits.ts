@@ -27,6 +27,10 @@ export const serializeLimits = {
   searchedFunctions: 200,
   /** How many calls deep a library's function is searched for an assignment. */
   librarySetUpDepth: 2,
+  /** How deep a module's constant is compared with the value that it would have now. */
+  constantDepth: 4,
+  /** How long computing such a constant again may take. */
+  constantTimeoutMs: 100,
   /** How much of a generator's state is compared. A Mersenne Twister has 625 numbers. */
   generatorStateNumbers: 2_000,
   /** Captured data beyond this draws a warning: it belongs in an argument or a scatter. */

@@ -2,6 +2,7 @@
 import { hash } from "node:crypto";
 import { inspect, types } from "node:util";
 import { FunctionShipError } from "../ship-error.js";
+import { member } from "./live-code.js";
 import { Reach } from "./reach.js";
 
 export type SetUpStep = (tools: typeof stepTools) => Promise<void>;
@@ -86,8 +87,12 @@ const stepTools = {
     const uses = [...new Reach([fn], new Set()).uses.values()].flat();
     for (const [[root, ...path], digest] of expected) {
       const digests = uses
-        .filter((use) => use.root === root && path.every((key, at) => use.path[at] === key))
-        .flatMap(({ values }) => (values.length > 0 ? stateDigest(values[path.length]) : []));
+        .filter(
+          (use) => use.root === root && path.every((key, at) => (use.path[at] ?? key) === key),
+        )
+        .flatMap(({ values }) =>
+          values.length > 0 ? stateDigest(path.reduce(member, values[0])) : [],
+        );
       if (digests.length === 0 || digests.includes(digest)) continue;
       const name = [root, ...path].join(".");
       throw new Error(`after ${statement}, '${name}' has another value than in the program`);

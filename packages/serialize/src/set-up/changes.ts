@@ -7,6 +7,7 @@ import { isFunction } from "../inspect/syntax.js";
 import { serializeLimits } from "../limits.js";
 import { resolveSpecifier } from "../modules/specifiers.js";
 import type { ImportRecord } from "../values/document.js";
+import { isLazyWrite, takesParameter } from "./lazy-values.js";
 import {
   isCollection,
   isObject,
@@ -61,6 +62,8 @@ const initializingName = /^(?:init|initiali[sz]e|configure|setup|register\w*)$|D
 /** Other awaited calls, such as `await queue.add(job)`, change something outside the process. */
 const awaitedSetUpName =
   /^(?:init\w*|configure|setup|use|(?:register|load)\w*|(?:change|set)[A-Z]\w*)$/;
+/** Methods of the user that change what a call has returned, as in `Config.get().setGain(2)`. */
+const setterName = startingWith("set register configure enable disable use");
 const mergingName = /^(?:merge|assign|defaults)/;
 /** These act only if their result is unused, as in `db.exec(sql)`. */
 const commandName = /^(?:exec|execute|run|query|fetch)$/;
@@ -104,6 +107,7 @@ export class EffectSearch {
   readonly #reach: Reach;
   readonly #isRunning: (code: LiveFunction) => boolean;
   readonly #visited = new Set<object>();
+  #isInTried = false;
 
   /** @param isRunning - whether the map is started from within a function, whose statements are judged apart */
   constructor(reach: Reach, isRunning: (code: LiveFunction) => boolean) {
@@ -201,8 +205,9 @@ export class EffectSearch {
     if (typeof callee !== "function" || isLogger(holder)) return;
     const { fn, self } = unbound(callee, holder);
     const isOwn = isOwnFile(urlOf(fn));
+    const isChanging = mutators.test(name) || setterName.test(name);
     const isSetUp = isOwn
-      ? use.cut && mutators.test(name) && isDiscarded(use) && this.#isInReachedModule(code, use)
+      ? use.cut && isChanging && isDiscarded(use) && this.#isInReachedModule(code, use)
       : this.#setsUpLibrary(code, use, { fn, self, name });
     if (isSetUp) this.changes.push({ code, use, kind: "call", chain: use });
     else if (!isOwn && isAwaited(use) && isDiscarded(use)) this.actions.push(name);
@@ -210,18 +215,38 @@ export class EffectSearch {
   }
 
   #visitFunction(fn: object, self: unknown, args: readonly unknown[]): void {
-    if (this.#visited.has(fn) || this.#visited.size > serializeLimits.searchedFunctions) return;
-    this.#visited.add(fn);
     // What the function's own code does when it is tried, it does again on the workers.
     const isMethod = this.#reach.has(self) && !this.#reach.words.has(member(fn, "name") as string);
-    if (this.#reach.functions.has(fn) && !isMethod) return;
+    const isTried = this.#isInTried || (this.#reach.functions.has(fn) && !isMethod);
+    if (isTried && args.length === 0) return;
+    if (this.#visited.has(fn) || this.#visited.size > serializeLimits.searchedFunctions) return;
+    this.#visited.add(fn);
     const known = new Map([["this", self]]);
     const code = liveFunction(fn, known);
     if (code === undefined || !isFunction(code.node) || this.#isRunning(code)) return;
     code.node.params.forEach((one, at) => {
       if (one.type === "Identifier") known.set(one.name, args[at]);
     });
-    for (const use of code.uses) if (runsAtOnce(use, 1)) this.visit(code, use);
+    const uses = code.uses.filter((use) => runsAtOnce(use, 1));
+    if (isTried) this.#visitTried(code, uses);
+    else for (const use of uses) this.visit(code, use);
+  }
+
+  /** The exception is a value that is made only once: the program's arguments have then decided it. */
+  #visitTried(code: LiveFunction, uses: readonly Use[]): void {
+    const wasInTried = this.#isInTried;
+    this.#isInTried = true;
+    for (const use of uses) {
+      if (use.kind === "read" || !takesParameter(use)) continue;
+      if (/^(?:local|parameter)$/.test(variableOf(code, use).level)) continue;
+      const values = valuesAlong(code, use);
+      if (isLazyWrite(use, code.uses)) this.#visitWrite(code, use);
+      else if (use.kind === "call" && !use.cut && typeof values.at(-1) === "function") {
+        const { fn, self } = unbound(values.at(-1) as object, values.at(-2));
+        if (isOwnFile(urlOf(fn))) this.#visitFunction(fn, self, argumentValues(code, use));
+      }
+    }
+    this.#isInTried = wasInTried;
   }
 
   #setsUpLibrary(

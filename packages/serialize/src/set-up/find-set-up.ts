@@ -6,11 +6,20 @@
 import { isBuiltin } from "node:module";
 import { isAcmeError } from "@acme/protocol";
 import { isProgramGlobal, setUpGlobals } from "../functions/captures.js";
-import { findBinding, isFunction } from "../inspect/syntax.js";
+import { type AnyNode, assignmentTarget, findBinding, isFunction } from "../inspect/syntax.js";
 import { specifiersIn } from "../modules/versions.js";
 import { appliedSteps, receivedSetUps, type SetUpStep, stateDigest } from "./apply-set-up.js";
 import { type Change, EffectSearch, importOf, logSetting } from "./changes.js";
-import { type LiveFunction, valuesAlong, variableOf } from "./live-code.js";
+import { assertNoEarlyConstants } from "./early-constants.js";
+import { isLazyWrite } from "./lazy-values.js";
+import {
+  isObject,
+  isOwnFile,
+  type LiveFunction,
+  urlOf,
+  valuesAlong,
+  variableOf,
+} from "./live-code.js";
 import { assertNoLostChanges } from "./lost-changes.js";
 import {
   type ProgramFrame,
@@ -22,7 +31,7 @@ import {
 import { Reach } from "./reach.js";
 import { importSteps, importsIn } from "./repeated-imports.js";
 import { chainText, copyStep, globalsStep, leftBehindError, Replay } from "./steps.js";
-import { mutators, runsAtOnce, type Use, usesIn } from "./uses.js";
+import { keyOf, mutators, runsAtOnce, type Use, usesIn } from "./uses.js";
 
 /**
  * Returns the steps that give a worker the program's set-up. Call it while the program starts the map.
@@ -43,6 +52,7 @@ export function findSetUp(fn: object, args: readonly unknown[]): readonly SetUpS
     if (frames.length === 0) return appliedSteps().length > 0 ? appliedSteps() : undefined;
     const reach = new Reach([fn, ...args], new Set(frames.map(({ url }) => url)));
     assertNoLostChanges(fn, reach, frames);
+    assertNoEarlyConstants(reach);
     const site = JSON.stringify([
       frames.map(({ url, offset }) => url + offset),
       [...reach.words],
@@ -52,7 +62,8 @@ export function findSetUp(fn: object, args: readonly unknown[]): readonly SetUpS
     const search = new SetUpSearch(reach, frames);
     const steps =
       sitesWithoutSetUp.has(site) || frames.every(isSelfContained) ? [] : search.steps();
-    if (steps.length === 0 && !search.hasLaterCalls) sitesWithoutSetUp.add(site);
+    const mayGetSetUp = search.hasLaterCalls || frames.some(hasComputedImport);
+    if (steps.length === 0 && !mayGetSetUp) sitesWithoutSetUp.add(site);
     return [...appliedSteps(), ...steps];
   } catch (error) {
     if (isAcmeError(error, "NO_INSPECTOR")) return undefined;
@@ -60,8 +71,12 @@ export function findSetUp(fn: object, args: readonly unknown[]): readonly SetUpS
   }
 }
 
+const hasComputedImport = ({ script }: Pick<ProgramFrame, "script">): boolean =>
+  /\b(?:import|require)\((?!\s*(?:"[^"]*"|'[^']*')\s*[,)])/.test(script.source);
+
 /** Whether a script has neither a module nor a global to change, which shows without the debugger. */
 const isSelfContained = ({ script, program }: ProgramFrame): boolean =>
+  !hasComputedImport({ script }) &&
   specifiersIn(script.source).every((name) => isBuiltin(name) || name.startsWith("@acme/")) &&
   usesIn(program).every(
     (use) => use.kind !== "write" || use.root === "process" || findBinding(use.ancestors, use.root),
@@ -74,6 +89,9 @@ const earlierRounds = new WeakMap<object, { steps: SetUpStep[]; values: unknown[
 const addsToLibrary = /^(?:use|extend|add|mixin|import|plugin|register|createUnit)/;
 /** Statements in loops that an earlier map has seen. */
 const visited = new WeakSet<object>();
+
+const isConstructor = (node: AnyNode): boolean =>
+  node.type === "MethodDefinition" && node.kind === "constructor";
 
 class SetUpSearch {
   /** Whether a loop around the map goes on to a call that the next round needs. */
@@ -200,14 +218,23 @@ class SetUpSearch {
     this.#steps.push(...steps);
     for (const name of names) this.#replayed.add(name);
     for (const { use, changes } of calls) this.#addCheck(statement, replay, use, changes);
+    for (const change of calls.flatMap(({ changes }) => changes))
+      this.#addValue(statement, replay, change);
+  }
+
+  /** What a statement has assigned counts as code, also if only running it again finds the object. */
+  #addValue(statement: Statement, replay: Replay, change: Change): void {
+    const { code, kind, chain, use, value } = change;
+    if (code !== statement || kind !== "property" || value === undefined || isObject(value)) return;
+    if (this.#canCopy(statement, change) || logSetting.test(chainText(chain))) return;
+    this.#checks.push(replay.stepFor(`${chainText(chain)} = acme$now`, [use], { acme$now: value }));
   }
 
   /** A function of the user may give another result when it runs again, so its assignments are compared. */
   #addCheck(statement: Statement, replay: Replay, use: Use, changes: readonly Change[]): void {
     const expected = changes
-      .filter(
-        (one) => one.code !== statement && one.kind !== "call" && !this.#isChangedByCalls(one),
-      )
+      .filter((one) => one.code !== statement && one.kind !== "call")
+      .flatMap((one) => (this.#isChangedByCalls(one) ? this.#settledParts(one) : one))
       .filter(({ chain }) => !logSetting.test(chainText(chain)))
       .map(({ chain, value }) => [[chain.root, ...chain.path], stateDigest(value)]);
     if (expected.length === 0 || importOf(statement, use) === undefined) return;
@@ -216,6 +243,25 @@ class SetUpSearch {
     const name = JSON.stringify(`${use.path.at(-1) ?? use.root}()`);
     const text = `acme$.expectState(${chainText(use)}.bind(${holder}), ${name}, acme$now)`;
     this.#checks.push(replay.stepFor(text, [], { acme$now: expected }));
+  }
+
+  /** Of a value that is made only once, the fields that no call assigns. */
+  #settledParts({ code, use, chain, value }: Change): Pick<Change, "chain" | "value">[] {
+    if (!isLazyWrite(use, code.uses)) return [];
+    if (!isObject(value)) return [{ chain, value }];
+    // A library's object may hold what differs between processes, such as a file descriptor.
+    const kind: unknown = Object.getPrototypeOf(value)?.constructor;
+    if (kind !== Object && !(typeof kind === "function" && isOwnFile(urlOf(kind)))) return [];
+    const assigned = [...this.#reach.functions.values()]
+      .flatMap((one) => one?.uses ?? [])
+      .filter(({ kind, ancestors }) => kind === "write" && !ancestors.some(isConstructor))
+      .map(({ node }) => keyOf(assignmentTarget(node) ?? node));
+    return Object.entries(Object.getOwnPropertyDescriptors(value))
+      .filter(([key, field]) => !field.get && !isObject(field.value) && !assigned.includes(key))
+      .map(([key, field]) => ({
+        chain: { ...chain, path: [...chain.path, key] },
+        value: field.value,
+      }));
   }
 
   /** Such a value may come from trying the function. */

@@ -16,6 +16,7 @@ import {
   type AnyNode,
   type Declaration,
   findBinding,
+  isClass,
   isFunction,
   parseFunctionText,
 } from "../inspect/syntax.js";
@@ -122,7 +123,9 @@ export function variableOf(code: LiveCode, { root, ancestors }: Use): Variable {
     return /^(?:module|exports)$/.test(root)
       ? { level: "module", id }
       : { level: "global", id: root };
-  const isTop = findBinding(code.around.slice(0, moduleDepth(code.around)), root) === binding;
+  // Within a class, its name has a binding of its own, for the same node.
+  const top = findBinding(code.around.slice(0, moduleDepth(code.around)), root);
+  const isTop = top === binding || (top?.node === binding.node && isClass(binding.node));
   return isTop
     ? { level: "module", binding, id }
     : { level: "outer", binding, id: `${id} ${binding.node.start}` };

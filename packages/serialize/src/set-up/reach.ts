@@ -4,6 +4,7 @@ import { types } from "node:util";
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import { perWorkerFactory } from "../functions/function-options.js";
 import { importRecord } from "../functions/imports.js";
+import { privateValues } from "../inspect/private-fields.js";
 import { isFunction } from "../inspect/syntax.js";
 import { serializeLimits } from "../limits.js";
 import { resolveSpecifier } from "../modules/specifiers.js";
@@ -35,8 +36,10 @@ export class Reach {
   /** All names that the code mentions. */
   readonly words = new Set<string>();
   readonly packages = new Set<string>();
-  /** The user's modules that workers import. */
+  /** The user's modules whose code the function uses, with their imports. */
   readonly files = new Set<string>();
+  /** Those that come with the function. A plugin that has put a function into a registry does not. */
+  readonly importedFiles = new Set<string>();
   /** Objects that workers get from an import, and not as a copy. */
   readonly imported = new Set<object>();
   hasSharedMemory = false;
@@ -61,6 +64,8 @@ export class Reach {
     }
     const { sources, packages } = neededModules({ urls: [...this.files], packages: [] });
     for (const [url] of sources) this.files.add(url);
+    for (const [url] of neededModules({ urls: [...this.importedFiles], packages: [] }).sources)
+      this.importedFiles.add(url);
     for (const id of packages) this.packages.add(id.replace(/(?<=.)@.*/, ""));
   }
 
@@ -75,8 +80,10 @@ export class Reach {
     return this.files.has(specifier) || this.packages.has(packageOf(specifier) ?? "");
   }
 
-  #addModule(specifier: string): void {
+  /** @param isInImport - whether code that is itself imported has led to it */
+  #addModule(specifier: string, isInImport: boolean): void {
     const name = packageOf(specifier);
+    if (isOwnFile(specifier) && !isInImport) this.importedFiles.add(specifier);
     if (isOwnFile(specifier)) this.files.add(specifier);
     else if (name !== undefined) this.packages.add(name);
   }
@@ -89,6 +96,10 @@ export class Reach {
     if (typeof kind === "function") this.#queue.push({ value: kind, isImported });
     // A library's object leads to thousands of its functions.
     if (typeof kind === "function" && packageOf(urlOf(kind)) !== undefined) return;
+    // A private field may hold a singleton, which the program has changed.
+    if (isImported && hasPrivateFields(typeof holder === "function" ? holder : kind))
+      for (const value of privateValues(holder))
+        this.#queue.push({ value, self: holder, isImported });
     let count = 0;
     for (const value of membersOf(holder)) {
       if (++count > serializeLimits.searchedMembers) return;
@@ -101,18 +112,18 @@ export class Reach {
     const { fn, self } = unbound(perWorkerFactory(target) ?? target, holder);
     if (fn !== target) this.#queue.push({ value: self, isImported: isInImport });
     const url = urlOf(fn);
-    if (url !== "" && !this.#programUrls.has(url)) this.#addModule(url);
+    if (url !== "" && !this.#programUrls.has(url)) this.#addModule(url, isInImport);
     const code = isOwnFile(url) ? liveFunction(fn, new Map([["this", self]])) : undefined;
     this.functions.set(fn, code);
     if (code === undefined) return;
     // A module that starts the map may also export its function.
     const isExported = this.#programUrls.has(url) && code.isExported();
     const isImported = isInImport || isExported;
-    if (isExported) this.#addModule(url);
+    if (isExported) this.#addModule(url, false);
     this.#visitMembers(fn, isImported);
     this.#queue.push({ value: Object.getPrototypeOf(fn), isImported });
     for (const word of code.text.match(/[\w$]+/g) ?? []) this.words.add(word);
-    for (const name of specifiersIn(code.text)) this.#addModule(resolveSpecifier(name, url));
+    for (const name of specifiersIn(code.text)) this.#addModule(resolveSpecifier(name, url), false);
     for (const use of code.uses) this.#visitUse(code, use, isImported);
   }
 
@@ -124,7 +135,7 @@ export class Reach {
     addTo(this.uses, variable.id, { ...use, code, variable, values });
     if (level === "parameter" || /^(?:console|process)$/.test(variable.id)) return;
     const record = binding && importRecord(use.root, binding, code.url);
-    if (record !== undefined) this.#addModule(record.specifier);
+    if (record !== undefined) this.#addModule(record.specifier, isCodeImported);
     if (onlyWrites(use)) return;
     const isInModule = !this.#programUrls.has(code.url) || isCodeImported;
     const isImported =
@@ -150,6 +161,9 @@ export class Reach {
       this.#queue.push({ value: self, isImported });
   }
 }
+
+const hasPrivateFields = (kind: unknown): boolean =>
+  typeof kind === "function" && /^class\b.*\.#/s.test(Function.prototype.toString.call(kind));
 
 /** Whether a function is the user's, and does without `this`. */
 function isPlainFunction(fn: object): boolean {

@@ -1,12 +1,13 @@
 // Chooses the imports of the program that workers repeat: the bare ones, and those of modules that set up what the
 // function uses while they load.
 import { readFileSync } from "node:fs";
-import { isBuiltin } from "node:module";
+import { createRequire, isBuiltin } from "node:module";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { importRecord, moduleCall } from "../functions/imports.js";
+import { listScripts } from "../inspect/inspector.js";
 import { type AnyNode, findBinding } from "../inspect/syntax.js";
 import { parseWithoutTypes } from "../inspect/untyped-syntax.js";
-import { filePath, resolveSpecifier } from "../modules/specifiers.js";
+import { filePath, resolveSpecifier, scriptUrl } from "../modules/specifiers.js";
 import { neededModules } from "../modules/versions.js";
 import type { ImportRecord } from "../values/document.js";
 import type { SetUpStep } from "./apply-set-up.js";
@@ -58,6 +59,10 @@ export function importSteps(
     );
     return { frame, imports, setUps };
   });
+  const named = byFrame.flatMap(({ setUps }) => setUps.map(({ specifier }) => specifier));
+  const unnamed = unnamedSetUps(named, reach, frames);
+  byFrame.at(-1)?.imports.push(...unnamed);
+  byFrame.at(-1)?.setUps.push(...unnamed);
   if (!hasSteps && byFrame.every(({ setUps }) => setUps.length === 0)) return [];
   return byFrame.flatMap(({ frame, imports, setUps }) => {
     const needed = imports.filter((one) => setUps.includes(one) || reach.hasModule(one.specifier));
@@ -72,6 +77,30 @@ export function importSteps(
     if (setUps.every(isUnrelated)) unrelatedSteps.add(step);
     return step;
   });
+}
+
+/**
+ * Returns the loaded modules that set something up and that no statement names for certain, such as a plugin with
+ * a computed name. They come in the order of their loading.
+ */
+function unnamedSetUps(
+  named: readonly string[],
+  reach: Reach,
+  frames: readonly ProgramFrame[],
+): ProgramImport[] {
+  const { cache } = createRequire(import.meta.url);
+  const scripts = listScripts().sort((a, b) => Number(a.scriptId) - Number(b.scriptId));
+  // V8 drops a CommonJS script that has left no function behind.
+  const loaded = [...Object.keys(cache), ...scripts.map(({ url }) => url)].map(scriptUrl);
+  const withImports = (urls: readonly string[]) =>
+    neededModules({ urls: urls.filter(isOwnFile), packages: [] }).sources.map(([url]) => url);
+  const repeated = new Set(withImports(named));
+  return [...new Set(loaded)]
+    .filter((url) => !repeated.has(url) && setsUpWhileLoading(url, reach, frames))
+    .map((specifier) => {
+      const kind = (filePath(specifier) ?? "") in cache ? "require" : "import";
+      return { kind, specifier, path: [], interop: "none", isBare: true };
+    });
 }
 
 /** Returns the modules that a statement loads. */
@@ -98,13 +127,13 @@ export function importsIn(node: AnyNode, url: string): ProgramImport[] {
 
 /** Whether a module that the function does not import changes one that it does, or a global that it names. */
 function setsUpWhileLoading(url: string, reach: Reach, frames: readonly ProgramFrame[]) {
-  if (!isOwnFile(url) || reach.files.has(url)) return false;
+  if (!isOwnFile(url) || reach.importedFiles.has(url)) return false;
   const urls = neededModules({ urls: [url], packages: [] }).sources.map(([one]) => one);
   // Importing a module that is running would start the program again.
   if (frames.some((frame) => urls.includes(frame.url))) return false;
   return urls.some(
     (one) =>
-      !reach.files.has(one) &&
+      !reach.importedFiles.has(one) &&
       getOrInsert(targetsByUrl, one, () => changedWhileLoading(one)).some(({ specifier, key }) =>
         specifier === undefined ? reach.words.has(key) : reach.hasModule(specifier),
       ),

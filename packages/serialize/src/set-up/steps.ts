@@ -87,7 +87,7 @@ const statementText = ({ frame, node }: Omit<Place, "around">): string =>
     .replace(/\s+/g, " ")
     .replace(/(?<=^.{60}).+/, "…")}'`;
 
-const varying =
+export const varying =
   /\bMath\.random\b|\b(?:Date|performance)\.now\b|\bnew Date\b(?!\([^)])|\brandom(?:UUID|Int|Bytes)\b/;
 
 /** Writes the steps that run code of a statement again. */
