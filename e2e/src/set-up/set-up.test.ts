@@ -34,10 +34,10 @@ writeProject(folder, {
       setBias(to) { this.bias = to; }
     }
     let model;
-    export function getModel(scale = 1) { if (!model) model = { scale, calls: 0 }; return model; }
+    export function getModel(scale = 1) { if (!model) model = { scale, last: 0 }; return model; }
     export const registry = new Map([["m", (x) => x]]);
     export function predict(x) {
-      getModel().calls++;
+      getModel().last = x;
       return registry.get("m")(x) * Config.get().gain * getModel().scale + Config.get().bias;
     }`,
   "plugin-2.mjs": 'import { registry } from "./lazy.mjs"; registry.set("m", (x) => 2 * x);',
@@ -224,7 +224,7 @@ describe.concurrent("a map stops", { timeout }, () => {
       ],
       [
         "for such a variable in an exported object",
-        'import { options } from "./early.mjs"; process.env.LEVEL = "high"; await mapOver(() => options.level, [1]);',
+        'import { options } from "./early.mjs"; process.env.LEVEL = "high"; await mapOver((x) => x + options.level, [1]);',
         /computed 'options' from the environment/,
       ],
       [
