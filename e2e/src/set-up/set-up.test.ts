@@ -224,7 +224,8 @@ describe.concurrent("a map stops", { timeout }, () => {
       ],
       [
         "for such a variable in an exported object",
-        'import { options } from "./early.mjs"; process.env.LEVEL = "high"; await mapOver((x) => x + options.level, [1]);',
+        `import { options } from "./early.mjs";
+        process.env.LEVEL = "high"; await mapOver((x) => x + options.level, [1]);`,
         /computed 'options' from the environment/,
       ],
       [
@@ -234,7 +235,8 @@ describe.concurrent("a map stops", { timeout }, () => {
       ],
       [
         "for a singleton that an earlier call has made",
-        'import { getModel, predict } from "./lazy.mjs"; predict(1); getModel(5); await mapOver(predict, [1]);',
+        `import { getModel, predict } from "./lazy.mjs";
+        predict(1); getModel(5); await mapOver(predict, [1]);`,
         /'model.scale' has another value/,
       ],
       ["for a counter in a module", "await mapOver((x) => x + nextId(), [1]);", /changes 'ids'/],

@@ -155,6 +155,12 @@ function changedWhileLoading(url: string): Target[] {
   if (program === undefined) return [];
   return usesIn(program).flatMap((use): Target[] => {
     if (use.kind === "read" || !runsAtOnce(use) || !isDiscarded(use)) return [];
+    // As in `require("./registry.js").hooks.push(hook)`.
+    if (use.root === "require" && use.cut)
+      return usesIn(use.node).flatMap(({ node }) => {
+        const call = moduleCall(node);
+        return call ? { specifier: resolveSpecifier(call.specifier, url), key: "" } : [];
+      });
     const binding = findBinding(use.ancestors, use.root);
     const { specifier } = (binding && importRecord(use.root, binding, url)) ?? {};
     const isGlobal =
