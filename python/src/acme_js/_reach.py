@@ -87,6 +87,11 @@ class Reach:
             for other in sorted(statement.uses.named):
                 self._add_variable(module, other)
 
+    def _add_holder(self, module: str, definition: Any) -> None:
+        """A nested definition is sent whole, and does not need the function or class around it."""
+        if "<locals>" not in definition.__qualname__:
+            self._add_variable(module, definition.__qualname__.partition(".")[0])
+
     def _search(self, root: Any) -> None:
         queue = collections.deque([root])
         for _ in range(OBJECTS_MAX):
@@ -110,7 +115,7 @@ class Reach:
             return [*cells, value.__defaults__, value.__kwdefaults__, vars(value)]
         if issubclass(kind, type):
             if value.__module__ in self._users.files:
-                self._add_variable(value.__module__, value.__qualname__.partition(".")[0])
+                self._add_holder(value.__module__, value)
             elif definitions.is_imported(value):
                 return ()
             self._pending += [*value.__bases__, kind, *vars(value).values()]
@@ -137,7 +142,7 @@ class Reach:
             if type(value) is types.ModuleType:
                 self._passed.add(value.__name__)
         if module is not None:
-            self._add_variable(module, function.__qualname__.partition(".")[0])
+            self._add_holder(module, function)
             if {"globals", "eval", "exec"} & set(definitions.global_names(function.__code__)):
                 self.modules.add(module)
                 self._whole.add(module)

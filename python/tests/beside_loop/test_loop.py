@@ -150,7 +150,8 @@ class Case:
         )
 
 
-CASES = {case.name: case for case in map(Case, sorted(HERE.glob("*/*.py")))}
+FILES = sorted([*HERE.glob("families/*.py"), *HERE.glob("notebooks/*.py")])
+CASES = {case.name: case for case in map(Case, FILES)}
 assert {key[0] for key in KNOWN_DIFFERENCES} <= set(CASES), "a known difference has no case"
 
 
