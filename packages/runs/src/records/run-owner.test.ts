@@ -14,7 +14,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { Journal } from "./journal.js";
 import { readHeartbeat } from "./owner-files.js";
-import { OwnerToken } from "./run-owner.js";
+import { isOwned, OwnerToken } from "./run-owner.js";
 
 let folder: string;
 const tokens: OwnerToken[] = [];
@@ -39,6 +39,24 @@ async function fallSilent(token: OwnerToken): Promise<void> {
 }
 
 const began = (session: number) => ({ state: "began", t: 0, session, code: "" }) as const;
+
+it("is handed over to a successor without a moment in which it has no owner", async () => {
+  let owner = await claim(undefined);
+  const stranger = OwnerToken.claim(folder, { predecessor: "another" });
+  await expect(stranger).rejects.toMatchObject({ code: "RUN_IN_USE" });
+  let isHandingOver = true;
+  const watch = async () => {
+    while (isHandingOver) expect(await isOwned(folder)).toBe(true);
+  };
+  const handOver = async () => {
+    for (let count = 0; count < 50; count++) {
+      owner = await OwnerToken.claim(folder, { predecessor: owner.id });
+      tokens.push(owner);
+    }
+    isHandingOver = false;
+  };
+  await Promise.all([watch(), watch(), handOver()]);
+});
 
 it("is taken from a job only if that job has ended, or has been silent", async () => {
   const first = await claim("1_0");

@@ -5,6 +5,7 @@
 // - The token with the highest number identifies the owner.
 // - A process claims the next number only if the owner has released the run, is known to be dead, or
 //   has sent no heartbeat for `silentMs`. A live local process outside a batch job is never displaced.
+// - An owner can hand over to a successor by its token's id. The run then has an owner at every moment.
 // - A token is created with a hard link, which succeeds for only one of several competing processes.
 // - The winner deletes the older tokens. A displaced owner notices this in `check` or `refresh`.
 // - Files of a run are deleted through `delete`, which checks the token before each one.
@@ -42,15 +43,18 @@ import { recordLimits } from "../limits.js";
 import { listTokenNumbers, type Token, tokenPath } from "./owner-files.js";
 import { isLink } from "./run-trust.js";
 
-/** The batch job that claims a run. */
-export interface ClaimingJob {
+/** What a process knows when it claims a run. */
+export interface ClaimOptions {
+  /** The batch job in which it runs. */
   readonly job?: string | undefined;
   /** A job that is known to have ended. Its token can be taken over without waiting for the heartbeat to expire. */
   readonly endedJob?: string | undefined;
+  /** The id of a token whose owner is handing the run over to this process. */
+  readonly predecessor?: string | undefined;
 }
 
 /** The part of the token that code working on a run needs. */
-export type Ownership = Pick<OwnerToken, keyof OwnerToken>;
+export type Ownership = Omit<OwnerToken, "id">;
 
 /** This process's ownership of a run. */
 export class OwnerToken {
@@ -73,7 +77,7 @@ export class OwnerToken {
    * @param folder - the run's records folder
    * @throws RunInUseError if the current owner is alive
    */
-  static async claim(folder: string, { job, endedJob }: ClaimingJob = {}): Promise<OwnerToken> {
+  static async claim(folder: string, { job, ...known }: ClaimOptions = {}): Promise<OwnerToken> {
     const started = new Date().toISOString();
     const birth = readProcessIdentity(process.pid);
     const location = { host: hostname(), pid: process.pid, pidNamespace: ownPidNamespace() };
@@ -82,7 +86,7 @@ export class OwnerToken {
       const numbers = await listTokenNumbers(folder);
       const newest = numbers.at(-1) ?? 0;
       const previousOwnerState =
-        newest > 0 ? await assertOwnerGone(folder, newest, { endedJob }) : "ended";
+        newest > 0 ? await assertOwnerGone(folder, newest, known) : "ended";
       const ownerToken = new OwnerToken(folder, newest + 1, token);
       ownerToken.hasDisplaced = previousOwnerState === "silent";
       if (!(await ownerToken.#publish())) continue;
@@ -96,6 +100,11 @@ export class OwnerToken {
       folder,
       "other processes keep locking it: run this again when they are done",
     );
+  }
+
+  /** What a successor gives as its `predecessor`. */
+  get id(): string | undefined {
+    return this.#token.id;
   }
 
   /** Creates the token file. Returns false if another process won the race. */
@@ -236,10 +245,9 @@ export class OwnerToken {
   }
 }
 
-interface OwnerCheckOptions {
+interface OwnerCheckOptions extends Omit<ClaimOptions, "job"> {
   /** Whether a temporary file may be made in the folder, to read the clock of its file system. */
   readonly mayWrite?: boolean;
-  readonly endedJob?: string | undefined;
 }
 
 /** Whether the run with this records folder has a live owner. */
@@ -249,7 +257,10 @@ export const isOwned = async (folder: string, options?: OwnerCheckOptions): Prom
 /** @throws RunInUseError if the run with this records folder has a live owner */
 export async function assertUnowned(folder: string, options?: OwnerCheckOptions): Promise<void> {
   const newest = (await listTokenNumbers(folder)).at(-1);
-  if (newest !== undefined) await assertOwnerGone(folder, newest, options);
+  if (newest === undefined) return;
+  await assertOwnerGone(folder, newest, options);
+  // A successor may have deleted that token since it was listed.
+  if ((await listTokenNumbers(folder)).at(-1) !== newest) await assertUnowned(folder, options);
 }
 
 /** Returns the live owner of the run with this records folder, if any. */
@@ -308,6 +319,7 @@ async function assertOwnerGone(
   }
   if (token.released || (token.job !== undefined && token.job === options?.endedJob))
     return "ended";
+  if (token.id !== undefined && token.id === options?.predecessor) return "ended";
   const isOnThisHost = isLocal(token);
   if (isOnThisHost && !isAliveLocally(token)) return "ended";
   const isAlive =

@@ -76,12 +76,14 @@ async function endIfAbandoned(folder: string, openedRunId: string | undefined): 
   // Machines that share a home folder need not see the same run folders and queues.
   if (request === undefined || (request.host !== hostname() && request.id !== openedRunId)) return;
   const run = { ...request, kept: { name: request.kept.name, folder } };
+  // Ask before reading the record, which a live submitter may write at any moment.
+  const hasOwner = await isOwned(folder);
   if (readRecord(run, "")?.id === run.id) {
     if (readRecord(run, "-end") !== undefined) await removePrivateFiles(run);
     return;
   }
-  // The run's supervisor is alive and will end the run itself.
-  if (await isOwned(folder)) return;
+  // The run is being submitted, or its supervisor will end it.
+  if (hasOwner) return;
   // Ignore the records at the run's former path, which may now belong to another run.
   const status = await getDetachedStatus({ ...run, records: folder });
   if (hasEnded(status)) await endRun(run, toRunEnd(status));

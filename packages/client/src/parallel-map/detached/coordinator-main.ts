@@ -22,7 +22,7 @@ async function loadClient(): Promise<typeof import("../index.js")> {
   return client;
 }
 
-if (role === "supervisor") await (await loadClient()).supervise(run);
+if (role === "supervisor") await (await loadClient()).supervise(run, args[0]);
 else {
   const origin: CoordinatorOrigin = JSON.parse(args[0] ?? "{}");
   // Claim the run before loading the package, since most claims fail.

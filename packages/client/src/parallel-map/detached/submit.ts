@@ -105,10 +105,15 @@ export async function detachRun(
     await folder.discard();
     throw error;
   }
-  const { request, jobs } = submitted;
+  const { request, jobs, token } = submitted;
   // Jobs that have already started are waiting to claim the folder. The supervisor starts before its release,
   // since a run with neither would look dead to a process that waits for it.
-  await folder.handOver(() => startSupervisor(request));
+  try {
+    await folder.handOver(() => startSupervisor(request, token));
+  } finally {
+    // This fails if the supervisor has taken the token over. If it has not, the run must be seen to be dead.
+    await token.release().catch(() => {});
+  }
   const callsText = `${pluralize(mapDefinition.inputs.count - folder.keptCount, "call")} of ${request.name}`;
   print(`submitted ${callsText}${locationText(submitted, folder.keptCount)}`);
   for (const text of followHint(request.folder, options.advice, folder.nameInFolder)) print(text);
@@ -165,6 +170,8 @@ function assertDetachable(
 interface SubmittedRun {
   readonly request: DetachRequest;
   readonly jobs: readonly RunJob[];
+  /** Holds the private folder until the supervisor takes it over. */
+  readonly token: OwnerToken;
 }
 
 /**
@@ -227,8 +234,7 @@ async function submit(
     await storeDetachOptions(folder.paths, detachOptions);
     await reserveDiskSpace(run);
     if (!(await writeRecord(run, "", run))) throw new RunDetachedError(run.folder, "waiting");
-    await token.release();
-    return { request, jobs };
+    return { request, jobs, token };
   } catch (error) {
     await token.abandon();
     await queue?.cancel(() => true).catch(() => {});
@@ -288,12 +294,12 @@ function createRequest(
   };
 }
 
-async function startSupervisor(request: DetachRequest): Promise<void> {
+async function startSupervisor(request: DetachRequest, { id = "" }: OwnerToken): Promise<void> {
   const log = await open(coordinatorLogPath(request), "a");
   // Do not keep the log open if jobs write to it: on NFS, this host would read zeros where other hosts have
   // appended.
   const output = request.inJob ? "ignore" : log.fd;
-  const argv = [coordinatorProgram(), request.kept.folder, "supervisor"];
+  const argv = [coordinatorProgram(), request.kept.folder, "supervisor", id];
   const child = spawn(process.execPath, argv, {
     detached: true,
     stdio: ["ignore", output, output, "ipc"],

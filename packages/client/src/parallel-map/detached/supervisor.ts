@@ -34,10 +34,10 @@ import {
 import { type CoordinatorOrigin, exitCodes } from "./job-place.js";
 import { appendToLog, createSubmitKeeper, print } from "./keepers.js";
 
-/** @internal */
-export async function supervise(run: DetachRequest): Promise<void> {
+/** @internal @param submitter - the id of the token with which the submitting process holds the private folder */
+export async function supervise(run: DetachRequest, submitter: string | undefined): Promise<void> {
   // The token's heartbeat shows other processes that the supervisor is alive.
-  await OwnerToken.claim(run.kept.folder);
+  await OwnerToken.claim(run.kept.folder, { predecessor: submitter });
   const handle = new FolderHandle(run);
   process.disconnect?.();
   const jobs = getRunJobs(run);
