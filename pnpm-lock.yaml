@@ -337,6 +337,9 @@ importers:
 
   packages/calls:
     dependencies:
+      '@acme/credentials':
+        specifier: workspace:^
+        version: link:../credentials
       '@acme/mpi':
         specifier: workspace:^
         version: link:../mpi

@@ -36,7 +36,7 @@ const besideRuntime: Readonly<Record<string, readonly string[]>> = {
   // Run folders. Knows no cluster, and no function but as stored bytes.
   runs: [...foundations, "serialize", "credentials", "python"],
   // Runs inside tasks, so it loads no client.
-  calls: ["protocol", "serialize", "python", "runs", "mpi"],
+  calls: ["protocol", "serialize", "credentials", "python", "runs", "mpi"],
   tables: ["protocol", "config", "runs"],
   // Starts schedulers and workers only through `cluster`, which loads them lazily. Of the dashboard it
   // reads only the page of a run's report.

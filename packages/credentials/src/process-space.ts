@@ -3,15 +3,7 @@
 // system.
 
 import { createHash, randomUUID } from "node:crypto";
-import {
-  constants,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readlinkSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { constants, existsSync, mkdirSync, readlinkSync, statSync, writeFileSync } from "node:fs";
 import { open, readdir, rm, rmdir } from "node:fs/promises";
 import { hostname } from "node:os";
 import { dirname, join } from "node:path";
@@ -21,6 +13,9 @@ import { cleanUpSync } from "@acme/runtime/files";
 
 /** The group and world write bits. The contents of a folder that has them cannot be trusted. */
 const groupAndOtherWriteBits = 0o022;
+
+/** The prefix of the folders in `TMPDIR` that hold the copy and the scratch files of a running batch script. */
+export const scriptFolderKind = "acme-script";
 
 /**
  * Returns a unique folder name that identifies a process.
@@ -52,11 +47,11 @@ export function makeFolder(path: string, mode = 0o700): void {
  * Removes the folders left by this user's killed processes. Ignores failures, since the next process
  * retries.
  *
- * @param base - an existing folder, which other users may also write to
+ * @param base - a folder that other users may also write to
  * @param kinds - the name prefixes to look for
  */
 export async function removeLeftovers(base: string, kinds: readonly string[]): Promise<void> {
-  for (const name of listLeftovers(base, kinds)) {
+  for (const name of await listLeftovers(base, kinds)) {
     try {
       await removeIfOwned(join(base, name));
     } catch (error) {
@@ -84,9 +79,9 @@ async function removeIfOwned(path: string): Promise<void> {
 }
 
 /** Lists the folders whose processes no longer exist. */
-function listLeftovers(base: string, kinds: readonly string[]): string[] {
+async function listLeftovers(base: string, kinds: readonly string[]): Promise<string[]> {
   const pattern = new RegExp(`^(?:${kinds.join("|")})-${pidNamespaceHash()}-(\\d+)-[0-9a-f]{8}$`);
-  return readdirSync(base).filter((name) => {
+  return (await readdir(base).catch(() => [])).filter((name) => {
     const pid = Number(pattern.exec(name)?.[1]);
     return Number.isInteger(pid) && !processExists(pid);
   });

@@ -1,14 +1,17 @@
 // A script that was written for `sbatch`, as part of a command, and what it sees in one call: its
 // interpreter, its environment variables and the names of its logs.
-import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir, userInfo } from "node:os";
 import { join, resolve } from "node:path";
+import { nameForProcess, scriptFolderKind } from "@acme/credentials/process-space";
+import { cleanUpSync, systemErrorCode } from "@acme/runtime/files";
 import {
   orElse,
   parseScriptThreads,
   scriptJobVariable,
   scriptThreadsVariable,
 } from "@acme/runtime/values";
+import { CommandStartError, type ProgramLocation } from "./command-errors.js";
 import type { LogLocation } from "./script-logs.js";
 import type { ProgramStart } from "./start-program.js";
 import type { Template } from "./template.js";
@@ -82,18 +85,33 @@ export interface BatchScript extends ScriptJobShape {
 /**
  * Writes a copy of the script into a new temporary folder, and returns how to run it. The interpreter is
  * started explicitly, since the folder may be mounted with `noexec`.
+ *
+ * @throws CommandStartError
  */
-export function prepareScript(script: BatchScript, args: readonly string[], callEnv: Environment) {
-  const copyFolder = mkdtempSync(join(tmpdir(), "acme-script-"));
+export function prepareScript(
+  script: BatchScript,
+  call: ProgramLocation & { readonly env: Environment },
+) {
+  // The name lets a later worker remove the folder if this process is killed.
+  const copyFolder = join(tmpdir(), nameForProcess(scriptFolderKind));
   const copyPath = join(copyFolder, "slurm_script");
   const bytes = Buffer.from(script.bytes, "latin1");
-  writeFileSync(copyPath, bytes, { mode: 0o700 });
+  const scratch = join(copyFolder, "scratch");
+  try {
+    mkdirSync(copyFolder, { mode: 0o700 });
+    writeFileSync(copyPath, bytes, { mode: 0o700 });
+    if (script.scratchVariables?.length) mkdirSync(scratch);
+  } catch (error) {
+    cleanUpSync(copyFolder);
+    const reason =
+      `its copy ${copyPath} cannot be written (${systemErrorCode(error)}): ` +
+      `make room in ${tmpdir()}, or set TMPDIR to another folder`;
+    throw new CommandStartError(call, reason, process.env.PATH ?? "");
+  }
   // Linux passes the rest of the `#!` line as one argument.
   const [, program = "", option] = /^#![ \t]*(\S+)[ \t]*(.*\S)?/.exec(bytes.toString()) ?? [];
-  const scratch = join(copyFolder, "scratch");
-  if (script.scratchVariables?.length) mkdirSync(scratch);
-  const env = buildEnvironment(script, callEnv, scratch);
-  return { program, args: [...(option ? [option] : []), copyPath, ...args], env, copyFolder };
+  const env = buildEnvironment(script, call.env, scratch);
+  return { program, args: [...(option ? [option] : []), copyPath, ...call.args], env, copyFolder };
 }
 
 function buildEnvironment(script: BatchScript, callEnv: Environment, scratch: string): Environment {

@@ -150,7 +150,7 @@ export async function resolveCommand(
 ): Promise<Pick<ProgramStart, "program" | "args" | "env">> {
   const { program, args, env, spec } = call;
   const { ranks, script } = spec;
-  if (script) return prepareScript(script, args, env);
+  if (script) return prepareScript(script, call);
   if (ranks === undefined) {
     // Whether a step can be observed depends on its arguments, which the library sees only in an `exec`.
     const isStep = basename(program) === "srun" && process.env.SLURM_JOB_ID !== undefined;

@@ -47,7 +47,7 @@ export class ScriptCall {
       isJobUsed = true;
       if (!script.mayRequeue) rejectRequeue(call, context);
     }
-    this.command = prepareScript(script, call.args, call.env);
+    this.command = prepareScript(script, call);
   }
 
   /** Calls `onTimeout` with the time that the script has had, if it reaches its limit before it exits. */

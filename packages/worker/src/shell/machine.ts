@@ -2,7 +2,12 @@
 import { lstatSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { makeFolder, nameForProcess, removeLeftovers } from "@acme/credentials/process-space";
+import {
+  makeFolder,
+  nameForProcess,
+  removeLeftovers,
+  scriptFolderKind,
+} from "@acme/credentials/process-space";
 import { AcmeError } from "@acme/protocol";
 
 /** The folder for values that do not fit in memory cannot be used. */
@@ -23,8 +28,9 @@ export function defaultWorkFolder(): string {
 }
 
 /**
- * Chooses a folder for this process under `base`, and starts deleting the folders of dead processes. If
- * `base` is the default folder but belongs to another user, the temporary directory is used instead.
+ * Chooses a folder for this process under `base`, and starts deleting the folders of dead processes and of
+ * their batch scripts. If `base` is the default folder but belongs to another user, the temporary directory
+ * is used instead.
  *
  * @param base - created if it does not exist
  * @param kind - the prefix of the folder's name
@@ -41,6 +47,7 @@ export function claimWorkFolder(base: string, kind: "worker" | "cluster"): strin
   const folder = isOwnedByOther ? tmpdir() : base;
   const prefix = isOwnedByOther ? "acme-" : "";
   void removeLeftovers(folder, [`${prefix}worker`, `${prefix}cluster`]);
+  void removeLeftovers(tmpdir(), [scriptFolderKind]);
   return join(folder, nameForProcess(`${prefix}${kind}`));
 }
 

@@ -12,7 +12,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
-import { removeLeftovers } from "@acme/credentials/process-space";
+import { nameForProcess, removeLeftovers, scriptFolderKind } from "@acme/credentials/process-space";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { claimWorkFolder, defaultWorkFolder } from "./machine.js";
 
@@ -38,6 +38,16 @@ it("removes the folders of dead processes of this machine, and nothing else", as
   expect(existsSync(other)).toBe(false);
   await expect.poll(() => existsSync(join(base, dead))).toBe(false);
   expect(readdirSync(base).toSorted()).toEqual([elsewhere, "precious", name].toSorted());
+});
+
+it("removes the script folders of dead workers from TMPDIR, wherever its own folder is", async () => {
+  vi.stubEnv("TMPDIR", base);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const live = nameForProcess(scriptFolderKind);
+  for (const name of [live, nameForProcess(scriptFolderKind, deadPid())])
+    mkdirSync(join(base, name, "scratch"), { recursive: true, mode: 0o700 });
+  claimWorkFolder(join(base, "spill"), "worker");
+  await expect.poll(() => readdirSync(base).toSorted()).toEqual([live, "spill"]);
 });
 
 /** From now on files are those of somebody else. */
