@@ -52,6 +52,8 @@ export interface OutcomeJob {
   readonly isOwn: boolean;
   /** The ids of the jobs that it was last made to wait for. */
   readonly after?: readonly string[];
+  /** How often it had been requeued by then. */
+  readonly restarts?: number;
 }
 
 export const recordOutcomeJob = (folder: string, job: OutcomeJob): void =>

@@ -3,8 +3,9 @@
 //
 // - An outcome job waits for every job of the run that is in the queue. If an update of that is lost, it
 //   starts too early, and repairs its dependency itself.
+// - SLURM holds a requeued job back for two minutes. That delay is dropped once the job waits for others.
 // - If the user cancels the run's own outcome job, that is recorded, and the run is cancelled.
-// - Both use the answers to polls that are made anyway. A failed poll shows nothing.
+// - These use the answers to polls that are made anyway. A failed poll shows nothing.
 import type { KeptCluster } from "@acme/client";
 import type { BatchDriver, JobRef, JobStatus } from "../drivers/driver.js";
 import type { CommandRunner } from "../shell/commands.js";
@@ -54,7 +55,7 @@ export class OutcomeJobs {
       // An answer without any of our jobs may be about another cluster.
       if (job.isOwn && (status !== undefined || runStatuses.length > 0)) this.#recordStatus(status);
       if (status?.state === "pending" || status?.state === "held")
-        await this.#updateDependency(job);
+        await this.#updateDependency(job, status.restarts);
     });
   }
 
@@ -79,12 +80,15 @@ export class OutcomeJobs {
     }
   }
 
-  async #updateDependency(job: OutcomeJob): Promise<void> {
+  async #updateDependency(job: OutcomeJob, restarts = job.restarts ?? 0): Promise<void> {
     const after = [...this.#liveJobIds];
-    const command = this.#driver.waitFor?.(job.ref, after);
-    if (command === undefined || after.every((id) => job.after?.includes(id))) return;
+    // With no job to wait for, it would start at once and requeue itself again.
+    const dropsBeginTime = restarts > (job.restarts ?? 0) && after.length > 0;
+    const command = this.#driver.waitFor?.(job.ref, after, { dropsBeginTime });
+    const isCurrent = !dropsBeginTime && after.every((id) => job.after?.includes(id));
+    if (command === undefined || isCurrent) return;
     // Record it first, so that a site which refuses the update is not asked again at every poll.
-    recordOutcomeJob(this.#run.folder, { ...job, after });
+    recordOutcomeJob(this.#run.folder, { ...job, after, restarts });
     await this.#commands.run(command).catch(() => {});
   }
 }

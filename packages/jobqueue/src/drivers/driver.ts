@@ -187,7 +187,11 @@ export interface BatchDriver extends Poll {
    */
   after?(ref: JobRef): string;
   /** Returns the command that makes a pending job wait for these jobs instead. Omitted if the system cannot. */
-  waitFor?(ref: JobRef, jobIds: readonly string[]): Command;
+  waitFor?(
+    ref: JobRef,
+    jobIds: readonly string[],
+    options: { readonly dropsBeginTime: boolean },
+  ): Command;
   /** Maximum jobs per submission. The default is in `core/limits.ts`. */
   readonly arraySize?: number;
   /** Poll interval while jobs are pending or starting. The default is in `core/limits.ts`. */

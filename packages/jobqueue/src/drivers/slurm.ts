@@ -62,10 +62,11 @@ export const slurm: BatchDriver = {
 
   after: ({ jobId, index }) => `--dependency=afterany:${jobId}${index === null ? "" : `_${index}`}`,
 
-  waitFor: (ref, jobIds) => ({
+  waitFor: (ref, jobIds, { dropsBeginTime }) => ({
     argv: [
       ...["scontrol", ...clustersOption([ref]), "update"],
       ...[`JobId=${ref.jobId}`, `Dependency=afterany:${jobIds.join(":")}`],
+      ...(dropsBeginTime ? ["StartTime=now"] : []),
     ],
   }),
 
