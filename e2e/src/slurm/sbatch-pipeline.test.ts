@@ -147,6 +147,33 @@ describe.concurrent("the job of acme sbatch --parsable", () => {
     await one.folder.run(`sed -i '$s/.*/sleep 30; ${change}/' prepare.sh`);
     await one.submit("--update");
     expect(await one.merged()).toEqual([`afterany: ${parts}`, `afterok: ${parts}`]);
+    // SLURM would hold the requeued job back for two minutes.
+    const [last] = await one.folder.run("stat --format=%Y part3");
+    expect(Date.now() / 1_000 - Number(last)).toBeLessThan(45);
+  });
+
+  it("refuses a dependency on one index of the job, but not of an array", async () => {
+    const one = await pipeline("acme sbatch", "hold1");
+    const job = await one.submit();
+    const after = (id: string) =>
+      one.folder.attempt(`acme sbatch --dry-run --dependency=afterok:${id}_1 prepare.sh`);
+    expect((await after(job)).stderr).toContain(`job ${job} is no array`);
+    const [array = ""] = await one.folder.run("sbatch --parsable --hold array.sh");
+    expect((await after(array)).exitCode).toBe(0);
+    await one.folder.run(`scancel ${array} ${job}`);
+    await one.merged();
+  });
+
+  it("leaves a partition that accepts the job, but would never start it", async ({
+    onTestFinished,
+  }) => {
+    await farm.run("scontrol", ["create", "PartitionName=brief", "Nodes=ALL", "MaxTime=2"]);
+    onTestFinished(
+      async () => void (await farm.run("scontrol", ["delete", "PartitionName=brief"])),
+    );
+    const one = await pipeline("acme sbatch");
+    await one.submit("--partition=brief --time=2");
+    expect(await one.merged()).toEqual(succeeded);
   });
 
   it("has nothing to repeat if the step before has filled its glob", async () => {

@@ -72,11 +72,15 @@ export const sbatchLimits = Object.freeze({
   indicesTriedForPath: 100,
   /** How many reasons for outdated results a message gives. */
   maxListedReasons: 3,
-  /** Timeout for the commands of SLURM that concern the job of `--parsable`. */
+  /** Timeout for the commands of SLURM that concern the small jobs: that of `--parsable`, and those for mail. */
   commandMs: 120_000,
-  /** The memory and time of that job, and how long it is held back if the submitting command is killed. */
-  outcomeJobMib: 300,
-  outcomeJobMinutes: 5,
+  /** The memory and time of those jobs. */
+  smallJobMib: 300,
+  smallJobMinutes: 5,
+  /** How long their trial may wait for a pending reason (`batch_sched_delay` is 3 s), and how often it looks. */
+  trialMs: 5_000,
+  trialPollMs: 500,
+  /** How long the job of `--parsable` is held back if the submitting command is killed. */
   outcomeJobHoldMinutes: 30,
   /** How long it waits for a run that has no job, before it requeues itself, and how often it looks. */
   outcomeWaitMs: 30_000,

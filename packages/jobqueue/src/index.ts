@@ -24,6 +24,7 @@ export {
 export type { Adaptive, AdaptOptions, JobQueueOptions, ScaleTarget } from "./cluster-options.js";
 
 export type { JobReport } from "./core/index.js";
+export { explainPermanentReason } from "./drivers/squeue.js";
 export {
   AllocationError,
   BatchOutputError,

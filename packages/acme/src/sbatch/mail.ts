@@ -3,6 +3,8 @@
 import { shellQuote } from "@acme/runtime/text";
 import type { Directives } from "./directives.js";
 
+const endTypes = /^(?:END|FAIL|TIME_LIMIT)$/;
+
 const hasMailType = (directives: Directives, types: RegExp): boolean =>
   (directives.get("mail-type") ?? "")
     .toUpperCase()
@@ -12,55 +14,58 @@ const hasMailType = (directives: Directives, types: RegExp): boolean =>
 /** The script's `SBATCH_*` variables would give the empty job its GPUs or its array. */
 const unsetVariables = String.raw`unset $(env | sed -n 's/^\(SBATCH_[A-Z0-9_]*\)=.*/\1/p')`;
 
-/** Returns a shell command that submits the empty job. */
-function mailJobCommand(
-  directives: Directives,
-  jobName: string,
-  ...extraOptions: string[]
-): string {
-  const sbatchLine = (names: readonly string[]) => {
-    const inheritedArgs = names
-      .filter((name) => directives.has(name))
-      .map((name) => `--${name}=${directives.get(name)}`);
-    const fixedArgs = [`--job-name=${jobName}`, "--quiet", "--time=1", "--output=/dev/null"];
-    return ["sbatch", ...fixedArgs, ...inheritedArgs, ...extraOptions].map(shellQuote).join(" ");
-  };
-  const minimalOptions = ["mail-user", "account", "clusters"];
-  // The run's partition may refuse a job without GPUs.
-  const fullOptions = [...minimalOptions, "partition", "qos", "reservation", "constraint"];
-  return `(${unsetVariables}; ${sbatchLine(fullOptions)} || ${sbatchLine(minimalOptions)})`;
+/** What the empty jobs of a submission have in common. */
+export interface MailJob {
+  readonly directives: Directives;
+  readonly jobName: string;
+  /** The options with which the site runs so small a job. */
+  readonly options: readonly string[];
 }
 
-/** Returns the shell command for the mail at the end of the run, or undefined if none is wanted. */
-export function endMailCommand(directives: Directives, jobName: string): string | undefined {
-  if (!hasMailType(directives, /^(?:END|FAIL|TIME_LIMIT)$/)) return undefined;
+/** Whether the submission sends mail through an empty job. */
+export const needsMailJob = (directives: Directives): boolean =>
+  hasMailType(directives, /^BEGIN$/) ||
+  (hasMailType(directives, endTypes) && !directives.has("parsable"));
+
+/** Returns a shell command that submits the empty job. */
+function mailJobCommand(
+  { directives, jobName, options }: MailJob,
+  ...extraOptions: string[]
+): string {
+  const inherited = (...names: string[]) =>
+    names.filter((name) => directives.has(name)).map((name) => `--${name}=${directives.get(name)}`);
+  const fixedArgs = [`--job-name=${jobName}`, "--quiet", "--time=1", "--output=/dev/null"];
+  const sbatchLine = (siteOptions: readonly string[]) =>
+    ["sbatch", ...siteOptions, ...fixedArgs, ...inherited("mail-user"), ...extraOptions]
+      .map(shellQuote)
+      .join(" ");
+  // The script's reservation may have ended by then.
+  const unreserved = options.filter((option) => !option.startsWith("--reservation="));
+  const lines = new Set([options, unreserved, inherited("account", "clusters")].map(sbatchLine));
+  return `(${unsetVariables}; ${[...lines].join(" || ")})`;
+}
+
+/** Returns the shell command for the mail at the end of the run, or undefined if no empty job sends one. */
+export function endMailCommand(job: MailJob): string | undefined {
+  const { directives } = job;
+  if (!hasMailType(directives, endTypes) || directives.has("parsable")) return undefined;
   const onSuccess = hasMailType(directives, /^END$/)
-    ? mailJobCommand(directives, jobName, "--mail-type=END", "--wrap=true")
+    ? mailJobCommand(job, "--mail-type=END", "--wrap=true")
     : ":";
-  const onFailure = mailJobCommand(directives, jobName, "--mail-type=FAIL", "--wrap=false");
+  const onFailure = mailJobCommand(job, "--mail-type=FAIL", "--wrap=false");
   return `if [ "$ACME_RUN_STATE" = done ]; then ${onSuccess}; else ${onFailure}; fi`;
 }
 
 /** Returns the options with which the job of `--parsable` sends the mail at the end, in place of an empty job. */
 export function endMailOptions(directives: Directives): string[] {
-  if (!hasMailType(directives, /^(?:END|FAIL|TIME_LIMIT)$/)) return [];
+  if (!hasMailType(directives, endTypes)) return [];
   const user = directives.get("mail-user");
   const types = hasMailType(directives, /^END$/) ? "END,FAIL" : "FAIL";
   return [`--mail-type=${types}`, ...(user === undefined ? [] : [`--mail-user=${user}`])];
 }
 
 /** Returns the shell command for the mail at the start of the run's first job, or undefined if none is wanted. */
-export function beginMailCommand(
-  directives: Directives,
-  jobName: string,
-  firstJob: string,
-): string | undefined {
-  if (!hasMailType(directives, /^BEGIN$/)) return undefined;
-  return mailJobCommand(
-    directives,
-    jobName,
-    "--mail-type=BEGIN",
-    `--dependency=after:${firstJob}`,
-    "--wrap=true",
-  );
+export function beginMailCommand(job: MailJob, firstJob: string): string | undefined {
+  if (!hasMailType(job.directives, /^BEGIN$/)) return undefined;
+  return mailJobCommand(job, "--mail-type=BEGIN", `--dependency=after:${firstJob}`, "--wrap=true");
 }

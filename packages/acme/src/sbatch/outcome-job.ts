@@ -7,11 +7,9 @@
 // - It exits with 0 only if the run has recorded that the submission succeeded.
 // - The step before a submission may outdate the results that it keeps. The job checks those last. It then
 //   fails, or with `--update` runs the command once more.
-import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { promisify } from "node:util";
 import {
   isJobReused,
   ParallelMap,
@@ -24,62 +22,20 @@ import { loadConfig } from "@acme/config";
 import { shellQuote } from "@acme/runtime/text";
 import { OutcomeJobError } from "../errors.js";
 import { sbatchLimits } from "../limits.js";
-import type { Directives } from "./directives.js";
 import { endMailOptions } from "./mail.js";
 import { print } from "./sbatch-messages.js";
+import {
+  cancelJob,
+  errorOutputOf,
+  runSlurmCommand,
+  submitJob,
+  updateJob,
+} from "./slurm-commands.js";
+import type { SmallJob } from "./small-jobs.js";
 import type { Submission } from "./submission.js";
 
 /** The first word after `acme sbatch` when it runs as that job. */
 export const outcomeJobFlag = "--outcome-of";
-
-async function runSlurmCommand(
-  program: string,
-  args: readonly string[],
-  input = "",
-): Promise<string> {
-  // These would override our options, or ask for the script's GPUs.
-  const env = Object.entries(process.env).filter(([name]) => !/^S(?:BATCH|CANCEL)_/.test(name));
-  const execution = promisify(execFile)(program, args, {
-    env: Object.fromEntries(env),
-    timeout: sbatchLimits.commandMs,
-  });
-  execution.child.stdin?.on("error", () => {}).end(input);
-  return (await execution).stdout;
-}
-
-const errorOutputOf = (error: unknown): string =>
-  (error as { stderr?: string }).stderr?.trim() || (error as Error).message;
-
-/** @param job - as `sbatch --parsable` prints it */
-function parseJobId(job: string) {
-  const [id = "", cluster] = job.split(";");
-  return { id, clusters: cluster === undefined ? [] : [`--clusters=${cluster}`] };
-}
-
-/** Returns the options to try in turn. A GPU partition may refuse so small a job, and a site its memory. */
-function optionSets(directives: Directives): string[][] {
-  const config = loadConfig();
-  const configured: Readonly<Record<string, unknown>> = {
-    account: config.get("jobqueue.slurm.account", undefined),
-    partition: config.get("jobqueue.slurm.queue", undefined),
-  };
-  const flagsFor = (...names: string[]) =>
-    names.flatMap((name) => {
-      const value = directives.get(name) ?? configured[name];
-      return value ? `--${name}=${value}` : [];
-    });
-  const minimalFlags = [...flagsFor("account", "clusters", "wckey"), ...endMailOptions(directives)];
-  const fullFlags = [...minimalFlags, ...flagsFor("partition", "qos", "constraint")];
-  const memory = `--mem=${sbatchLimits.outcomeJobMib}M`;
-  // A reservation comes last, because it may have ended when the job is due.
-  const sets = [
-    [...fullFlags, memory],
-    [...minimalFlags, memory],
-    [...fullFlags, ...flagsFor("reservation")],
-    minimalFlags,
-  ];
-  return [...new Map(sets.map((set) => [set.join(), set])).values()];
-}
 
 export interface SubmittedWork {
   readonly isComplete: boolean;
@@ -98,7 +54,9 @@ export async function submitOutcomeJob(
   { directives, jobName }: Submission,
   folder: string,
   { isComplete, keepsResults, update }: SubmittedWork,
+  { options, obstacle }: SmallJob,
 ): Promise<string> {
+  if (obstacle !== undefined) throw new OutcomeJobError(obstacle, undefined);
   // The step before may change the inputs of kept results. Without worker jobs, this job has to wait for it.
   const shouldCheck = keepsResults && directives.has("dependency");
   const dependency = isComplete ? directives.get("dependency") : undefined;
@@ -112,29 +70,19 @@ export async function submitOutcomeJob(
   const isSingleton = !isComplete && /singleton/i.test(directives.get("dependency") ?? "");
   const name = isSingleton ? `${jobName}.outcome` : jobName;
   const fixedFlags = [
-    ...["--parsable", `--job-name=${name}`, "--ntasks=1", "--export=ALL", "--requeue"],
-    ...[
-      `--time=${sbatchLimits.outcomeJobMinutes}`,
-      `--begin=now+${sbatchLimits.outcomeJobHoldMinutes}minutes`,
-    ],
+    ...[`--job-name=${name}`, "--export=ALL", "--requeue"],
+    `--begin=now+${sbatchLimits.outcomeJobHoldMinutes}minutes`,
     ...[
       `--output=${join(folder, ".acme/coordinator.log").replaceAll("%", "%%")}`,
       "--open-mode=append",
     ],
     ...(dependency ? [`--dependency=${dependency}`] : []),
   ];
-  let firstError: unknown;
-  for (const options of optionSets(directives)) {
-    try {
-      const stdout = await runSlurmCommand("sbatch", [...fixedFlags, ...options], script);
-      const job = stdout.match(/^\d+(?:;\S+)?$/gm)?.at(-1);
-      if (job !== undefined) return job;
-      throw new Error(`sbatch printed no job id: ${stdout}`);
-    } catch (error) {
-      firstError ??= error;
-    }
-  }
-  throw new OutcomeJobError(errorOutputOf(firstError), firstError);
+  return submitJob([...fixedFlags, ...options, ...endMailOptions(directives)], script).catch(
+    (error: unknown) => {
+      throw new OutcomeJobError(errorOutputOf(error), error);
+    },
+  );
 }
 
 /**
@@ -143,21 +91,19 @@ export async function submitOutcomeJob(
  * @param isQuiet - true if the job may have started already
  */
 export async function releaseOutcomeJob(job: string, isQuiet = false): Promise<void> {
-  const { id, clusters } = parseJobId(job);
-  await runSlurmCommand("scontrol", [...clusters, "update", `JobId=${id}`, "StartTime=now"]).catch(
+  await updateJob(job, "StartTime=now").catch(
     (error) =>
       isQuiet ||
       print(
-        `WARNING: job ${id} will not end in the next ${sbatchLimits.outcomeJobHoldMinutes} minutes, ` +
+        `WARNING: job ${job} will not end in the next ${sbatchLimits.outcomeJobHoldMinutes} minutes, ` +
           `even if the run does: ${errorOutputOf(error)}`,
       ),
   );
 }
 
 export async function cancelOutcomeJob(job: string): Promise<void> {
-  const { id, clusters } = parseJobId(job);
-  await runSlurmCommand("scancel", [...clusters, id]).catch((error) =>
-    print(`WARNING: job ${id} is still in the queue, and will fail: ${errorOutputOf(error)}`),
+  await cancelJob(job).catch((error) =>
+    print(`WARNING: job ${job} is still in the queue, and will fail: ${errorOutputOf(error)}`),
   );
 }
 

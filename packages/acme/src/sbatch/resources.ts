@@ -62,6 +62,11 @@ export function callSize(directives: Directives) {
   };
 }
 
+export const usesGpus = (directives: Directives): boolean =>
+  [...directives].some(
+    ([name, value]) => /^gpus/.test(name) || (name === "gres" && /gpu/.test(value)),
+  );
+
 /** Whether `--clusters` leaves the choice of the cluster to sbatch. */
 export const hasSeveralClusters = (directives: Directives): boolean =>
   /,|^all$/i.test(directives.get("clusters") ?? "");
@@ -94,11 +99,8 @@ export function slurmOptions(directives: Directives): DetachOptions {
 export function localOptions(directives: Directives): DetachOptions {
   const { cpus, tasks, memoryMib = 0 } = callSize(directives);
   const cpusPerCall = Math.min(cpus * tasks, availableParallelism());
-  const usesGpus = [...directives].some(
-    ([name, value]) => /^gpus/.test(name) || (name === "gres" && /gpu/.test(value)),
-  );
   const workersByMemory = machineMemoryBytes() / (memoryMib * 2 ** 20 + mapLimits.workerBytes);
   const maxWorkers = Math.floor(Math.min(availableParallelism() / cpusPerCall, workersByMemory));
-  const nWorkers = usesGpus ? 1 : Math.max(1, maxWorkers);
+  const nWorkers = usesGpus(directives) ? 1 : Math.max(1, maxWorkers);
   return { local: true, cpusPerCall, nWorkers, parallelism: nWorkers };
 }

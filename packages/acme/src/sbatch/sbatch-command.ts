@@ -21,6 +21,7 @@ import { indicesName } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { MapUsageError, ScriptChangedError } from "../errors.js";
 import { optionsFromFlags } from "../option-flags.js";
+import { rejectMissingIndices } from "./index-dependency.js";
 import {
   type IndexState,
   indexStates,
@@ -28,7 +29,7 @@ import {
   rejectRedoOutsideRange,
   requestedIndices,
 } from "./index-plan.js";
-import { beginMailCommand, endMailCommand } from "./mail.js";
+import { beginMailCommand, endMailCommand, type MailJob, needsMailJob } from "./mail.js";
 import {
   cancelOutcomeJob,
   outcomeJobFlag,
@@ -55,6 +56,7 @@ import {
 } from "./sbatch-messages.js";
 import { type SbatchFlags, splitArguments } from "./sbatch-words.js";
 import { jobPerCallReason } from "./script-habits.js";
+import { findSmallJob, type SmallJob } from "./small-jobs.js";
 import { defaultFolder, describeScript, type Submission } from "./submission.js";
 
 /** The first word after `acme sbatch` when a stored command runs. The command is on standard input. */
@@ -111,6 +113,7 @@ class SbatchCommand {
   readonly #folder: string;
   readonly #name: string;
   readonly #jobPerCallReason: string | undefined;
+  #smallJob: SmallJob | undefined;
 
   constructor(commandLine: CommandLine) {
     const script = commandLine.waited && Buffer.from(commandLine.waited.script, "base64");
@@ -128,6 +131,7 @@ class SbatchCommand {
 
   async run(): Promise<number> {
     const [flags, submission] = [this.#flags, this.#submission];
+    if (!flags.local) await rejectMissingIndices(submission.directives);
     const storedRun = await this.#storedRun();
     const script = describeScript(submission, {
       // Above the job ids of a cluster, so that no log of a real job is overwritten.
@@ -225,7 +229,7 @@ class SbatchCommand {
     storedRun: StoredRun,
   ): Promise<ActiveSubmission | undefined> {
     const { update, redo, dryRun, local, then } = this.#flags;
-    const { directives, jobName } = this.#submission;
+    const { directives } = this.#submission;
     // The indices that have failed while this command waited belong to another command.
     const isOnly = this.#flags.only === true || this.#commandLine.waited !== undefined;
     const { pmap, resume, plan, states, removed } = await this.#plan(script, options, {
@@ -243,10 +247,9 @@ class SbatchCommand {
     const refusal = this.#findRefusal(plan, states);
     if (refusal !== undefined) throw refusal.error;
     const isComplete = states.every(({ action }) => action !== "computed");
-    const sendsMail = !local && !isComplete && !directives.has("parsable");
+    const mailJob = local || isComplete ? undefined : await this.#mailJob();
     const thenCommand =
-      [sendsMail && endMailCommand(directives, jobName), then].filter(Boolean).join("\n") ||
-      undefined;
+      [mailJob && endMailCommand(mailJob), then].filter(Boolean).join("\n") || undefined;
     // Any change that would outdate a result has been refused, so without `--update` this only adds indices.
     const detachOptions = {
       ...options,
@@ -269,7 +272,7 @@ class SbatchCommand {
     const summary = { name: this.#name, states, removed, plan, jobPerCallReason, outcomeJob };
     if (isComplete) this.#print(upToDateText(summary, this.#submission));
     else await this.#printSubmitted(submittedText(summary));
-    const mail = run.job && beginMailCommand(directives, jobName, run.job);
+    const mail = run.job && mailJob && beginMailCommand(mailJob, run.job);
     if (mail) {
       await promisify(exec)(mail).catch(({ stderr }) =>
         print(`WARNING: no mail at the start: ${stderr}`),
@@ -334,6 +337,20 @@ class SbatchCommand {
     return { hasCalls: true, mayBeRefused: true, unfinished };
   }
 
+  async #findSmallJob(): Promise<SmallJob> {
+    this.#smallJob ??= await findSmallJob(this.#submission.directives);
+    return this.#smallJob;
+  }
+
+  /** Returns undefined if the submission needs no empty job for mail. */
+  async #mailJob(): Promise<MailJob | undefined> {
+    const { directives, jobName } = this.#submission;
+    if (!needsMailJob(directives)) return undefined;
+    const { options, obstacle } = await this.#findSmallJob();
+    if (obstacle !== undefined) print(`WARNING: the job that sends mail may not run: ${obstacle}`);
+    return { directives, jobName, options };
+  }
+
   /** Returns this command in the form in which another process can run it later. */
   #toWaitingSubmission(isDependencyMet: boolean): WaitingSubmission {
     const waited = { script: this.#submission.bytes.toString("base64"), isDependencyMet };
@@ -355,7 +372,9 @@ class SbatchCommand {
     const { waited } = this.#commandLine;
     const folder = resolve(this.#folder);
     const isNew = waited === undefined && this.#submission.directives.has("parsable");
-    const newJob = isNew ? await submitOutcomeJob(this.#submission, folder, work) : undefined;
+    const newJob = isNew
+      ? await submitOutcomeJob(this.#submission, folder, work, await this.#findSmallJob())
+      : undefined;
     const job = newJob ?? this.#commandLine.outcomeJob;
     const result = await submit(job).catch(async (error: unknown) => {
       if (newJob !== undefined) await cancelOutcomeJob(newJob);

@@ -230,7 +230,8 @@ const launchAdvice = (reason: string, signal: number | null): string =>
 /** Interprets a base state and its flags. Any flag that shows the job as still active overrides a final state. */
 function interpretStatus(words: readonly string[], reason: string) {
   const { state, outcome } = resolveState(words, reason);
-  const advice = state === "pending" ? adviceFor(reason.split(",")[0]?.trim() ?? "") : undefined;
+  const advice =
+    state === "pending" ? explainPermanentReason(reason.split(",")[0]?.trim() ?? "") : undefined;
   const explained = advice === undefined ? reason : `${reason}: ${advice}`;
   return {
     state,
@@ -273,8 +274,8 @@ const permanentReasons: ReadonlyMap<string, string> = new Map([
   ["DependencyNeverSatisfied", "a job that it depends on has failed"],
 ]);
 
-/** Explains a reason that blocks a job permanently. Returns undefined if the job may still start. */
-function adviceFor(reason: string): string | undefined {
+/** @internal Explains a reason that blocks a job permanently. Returns undefined if the job may still start. */
+export function explainPermanentReason(reason: string): string | undefined {
   const knownAdvice = permanentReasons.get(reason);
   if (knownAdvice !== undefined) return knownAdvice;
   const [, scope, limit, resource = "", minutes, perUnit] =
