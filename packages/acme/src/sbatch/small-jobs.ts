@@ -61,18 +61,18 @@ export function smallJobChoices(directives: Directives): string[][] {
 
 export interface SmallJob {
   readonly options: readonly string[];
-  /** Set if no options work: what SLURM says to the first. */
+  /** Set if no options work: what SLURM says to the last, which has the script's size. */
   readonly obstacle?: string | undefined;
 }
 
 export async function findSmallJob(directives: Directives): Promise<SmallJob> {
-  let first: SmallJob | undefined;
-  for (const options of smallJobChoices(directives)) {
-    const obstacle = await tryOptions(options).catch(errorOutputOf);
+  const choices = smallJobChoices(directives);
+  let obstacle: string | undefined;
+  for (const options of choices) {
+    obstacle = await tryOptions(options).catch(errorOutputOf);
     if (obstacle === undefined) return { options };
-    first ??= { options, obstacle };
   }
-  return first as SmallJob;
+  return { options: choices[0] ?? [], obstacle };
 }
 
 /** @returns why a job with these options would never start @throws if it is refused */
