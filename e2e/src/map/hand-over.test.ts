@@ -97,7 +97,7 @@ it("has an owner at every step", async () => {
 itInSoak("survives another map at every step", { timeout: 300_000 }, async () => {
   const { acme, submit } = project();
   await submit(async () => {
-    expect((await acme.run(...map("other"), "--resume")).exitCode).toBe(0);
+    expect((await acme.run(...map("other"))).exitCode).toBe(0);
   });
   await expectResult(acme);
 });
@@ -110,7 +110,7 @@ itInSoak("can be repeated after a kill at every step", { timeout: 600_000 }, asy
     });
     if (reached > fatalStep) stepCount = fatalStep + 2;
     await acme.run("results", "out", "--wait");
-    expect(await acme.run(...map("out"), "--resume")).toMatchObject({ exitCode: 0 });
+    expect(await acme.run(...map("out"))).toMatchObject({ exitCode: 0 });
     await expectResult(acme);
     await expect.poll(privateFolders).toEqual([]);
   }
