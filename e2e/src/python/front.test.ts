@@ -114,7 +114,14 @@ it("continues runs of 0.3.0 and 0.4.0", { timeout: 300_000 }, (context) => {
   } catch (error) {
     skipWithReason(context, "Python 3.11 cannot be installed here", error);
   }
-  return expectFrontTests(python, "test_migration");
+  return expectFrontTests(
+    python,
+    ...onlyInCi("test_migration.Release03", "test_results_stay_and_removed_inputs_return"),
+    ...onlyInCi(
+      "test_migration.Release04",
+      "test_results_stay_although_their_fingerprints_had_caches",
+    ),
+  );
 });
 
 it("imports neither Dask, pandas nor NumPy", async (context) => {

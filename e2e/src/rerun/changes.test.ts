@@ -233,19 +233,22 @@ itInSoak("a program that resumes from another directory reads the same files", a
   expect(await resultsOf(project, "read")).toEqual([2, 10]);
 });
 
-test("an edited shared file outdates all calls, even beside 200,000 other strings", async () => {
-  const project = new Project({ "mask.dat": "1" });
-  const words = Array.from({ length: 200_000 }, (_, i) => `word${i}`);
-  const options = { words, mask: project.path("mask.dat") };
-  const first = (x: number, _: unknown) => x;
-  const map = new ParallelMap(first, range(50), options);
-  const how = { outputDir: project.path("out"), debug: true };
-  await map.compute(how);
-  project.write({ "mask.dat": "2" });
-  await expect(map.compute(how)).rejects.toThrow(
-    "mask.dat changed: calls 0, 1, 2, 3, 4 and 45 more",
-  );
-});
+itInSoak(
+  "an edited shared file outdates all calls, even beside 200,000 other strings",
+  async () => {
+    const project = new Project({ "mask.dat": "1" });
+    const words = Array.from({ length: 200_000 }, (_, i) => `word${i}`);
+    const options = { words, mask: project.path("mask.dat") };
+    const first = (x: number, _: unknown) => x;
+    const map = new ParallelMap(first, range(50), options);
+    const how = { outputDir: project.path("out"), debug: true };
+    await map.compute(how);
+    project.write({ "mask.dat": "2" });
+    await expect(map.compute(how)).rejects.toThrow(
+      "mask.dat changed: calls 0, 1, 2, 3, 4 and 45 more",
+    );
+  },
+);
 
 itInSoak("a refused update changes nothing, and an ignored file does not count", async () => {
   const project = new Project({ "a/x": "1", "a/notes.txt": "", "fit.sh": "cat $1/x" });
@@ -261,28 +264,31 @@ itInSoak("a refused update changes nothing, and an ignored file does not count",
   expect(await resultsOf(project)).toEqual([2]);
 });
 
-test("a folder among a command's fixed arguments is an input, unless the calls fill it", async () => {
-  const prepare = 'echo $3 >> "$CALLS"; cat $1/sub-$3/scan.txt | tee $2/$3.txt';
-  const scans = { "study/sub-1/scan.txt": "1", "study/sub-2/scan.txt": "2" };
-  const project = new Project({ ...scans, "prepare.sh": prepare, "made/notes.txt": "" });
-  const map = [
-    "map",
-    "-c",
-    "sh prepare.sh study made {0}",
-    "--reads",
-    "numbers",
-    "-i",
-    "1,2",
-    "-o",
-    "out",
-    "--update",
-  ];
-  await project.succeeds(...map);
-  expect(await project.plan(...map)).toMatchObject({ kept: 2, warnings: [] });
-  project.write({ "study/sub-1/scan.txt": "10" });
-  expect(await project.succeeds(...map)).toContain("study/sub-1/scan.txt changed");
-  expect(await resultsOf(project)).toEqual([10, 2]);
-});
+itInSoak(
+  "a folder among a command's fixed arguments is an input, unless the calls fill it",
+  async () => {
+    const prepare = 'echo $3 >> "$CALLS"; cat $1/sub-$3/scan.txt | tee $2/$3.txt';
+    const scans = { "study/sub-1/scan.txt": "1", "study/sub-2/scan.txt": "2" };
+    const project = new Project({ ...scans, "prepare.sh": prepare, "made/notes.txt": "" });
+    const map = [
+      "map",
+      "-c",
+      "sh prepare.sh study made {0}",
+      "--reads",
+      "numbers",
+      "-i",
+      "1,2",
+      "-o",
+      "out",
+      "--update",
+    ];
+    await project.succeeds(...map);
+    expect(await project.plan(...map)).toMatchObject({ kept: 2, warnings: [] });
+    project.write({ "study/sub-1/scan.txt": "10" });
+    expect(await project.succeeds(...map)).toContain("study/sub-1/scan.txt changed");
+    expect(await resultsOf(project)).toEqual([10, 2]);
+  },
+);
 
 itInSoak("the warning about a killed call gives its position after an update", async () => {
   const project = new Project({ "fit.sh": "[ $1 != 2 ] || kill -KILL $$; echo $1" });
@@ -309,7 +315,7 @@ itInSoak("another PYTHONPATH is a doubt only if it leads to other code", async (
   expect(await resultsOf(project, "f")).toEqual([2, 2]);
 });
 
-test("another target of an alias is a doubt, and other settings are none", async () => {
+itInSoak("another target of an alias is a doubt, and other settings are none", async () => {
   const manifest = (target: string, more = {}) =>
     JSON.stringify({ imports: { "#k": target }, ...more });
   const project = new Project({
@@ -390,28 +396,31 @@ def change(day): return load(day) - ${other}`;
   },
 );
 
-test("unobserved files of a shared folder stay input after a touch or a correction during the run", async () => {
-  // The last call stands for a person who corrects the first call's file just then.
-  const script = "cat $1/$2; [ $2 != c ] || [ ! -e correction ] || mv correction $1/a";
-  const files = { "data/a": "1", "data/b": "2", "data/c": "3", correction: "10" };
-  const project = new Project({ ...files, "fit.sh": script });
-  const map = [
-    "map",
-    "-c",
-    "sh fit.sh data {0}",
-    "--reads",
-    "numbers",
-    "-i",
-    "a,b,c",
-    "-o",
-    "out",
-    "--update",
-    "--no-observe",
-  ];
-  expect(await project.succeeds(...map)).toContain("some results are outdated (data/a changed");
-  for (const name of ["b", "c"]) utimesSync(project.path(`data/${name}`), 1, 1);
-  expect(await project.succeeds(...map)).not.toContain("counts as output");
-  expect(await resultsOf(project)).toEqual([10, 2, 3]);
-  project.write({ "data/c": "30" });
-  expect(await project.plan(...map)).toMatchObject({ kept: 0 });
-});
+itInSoak(
+  "unobserved files of a shared folder stay input after a touch or a correction during the run",
+  async () => {
+    // The last call stands for a person who corrects the first call's file just then.
+    const script = "cat $1/$2; [ $2 != c ] || [ ! -e correction ] || mv correction $1/a";
+    const files = { "data/a": "1", "data/b": "2", "data/c": "3", correction: "10" };
+    const project = new Project({ ...files, "fit.sh": script });
+    const map = [
+      "map",
+      "-c",
+      "sh fit.sh data {0}",
+      "--reads",
+      "numbers",
+      "-i",
+      "a,b,c",
+      "-o",
+      "out",
+      "--update",
+      "--no-observe",
+    ];
+    expect(await project.succeeds(...map)).toContain("some results are outdated (data/a changed");
+    for (const name of ["b", "c"]) utimesSync(project.path(`data/${name}`), 1, 1);
+    expect(await project.succeeds(...map)).not.toContain("counts as output");
+    expect(await resultsOf(project)).toEqual([10, 2, 3]);
+    project.write({ "data/c": "30" });
+    expect(await project.plan(...map)).toMatchObject({ kept: 0 });
+  },
+);

@@ -60,7 +60,7 @@ test.each(
   expect(await study.updateTo("1", ...flags)).toEqual(["", first]);
 });
 
-test("two versions are kept, and tidying deletes them", async () => {
+itInSoak("two versions are kept, and tidying deletes them", async () => {
   const study = new Study("x");
   for (const a of ["1", "3", "4", "5"]) await study.updateTo(a);
   expect(await study.updateTo("3")).toEqual(["", [3, 2]]);

@@ -64,7 +64,7 @@ const layouts: [string, object][] = [
   ["a Python function", { python: "python3" }],
 ];
 
-test.each(firstInCi(2, layouts))(
+test.each(firstInCi(1, layouts))(
   "an update gives the results of a fresh run: %s",
   async (name, options) => {
     const steps = fc.array(step, { minLength: 6, maxLength: 6 });

@@ -104,7 +104,7 @@ const nodes = {
   },
 };
 
-describe.for(Object.entries(nodes))("on %s", { timeout: 240_000 }, ([, getNode]) => {
+describe.for(firstInCi(1, Object.entries(nodes)))("on %s", { timeout: 240_000 }, ([, getNode]) => {
   it.for(firstInCi(1, ["thread", "process"]))(
     "records files, variables and gaps in a %s",
     async (kind, test) => {
