@@ -96,7 +96,7 @@ class History:
     def add_program(self) -> None:
         main = vars(sys.modules["__main__"])
         frames = [one for one in _stack() if is_users_scope(one.f_globals)]
-        running = [x.f_lineno for x in frames if x.f_globals is main and x.f_locals is main]
+        running = [x.f_lineno for x in frames if x.f_globals is main and _is_module(x)]
         cells = program_texts() if is_users_scope(main) else []
         failed = _failed_lines()
         for self._cell, cell in enumerate(cells):
@@ -110,7 +110,7 @@ class History:
                 statements = [one for one in statements if not isinstance(one.node, ast.withitem)]
             self._add(statements, self._scope_of(main), [], ())
         for frame in frames:
-            if frame.f_locals is not main:
+            if not (frame.f_globals is main and _is_module(frame)):
                 self._add_frame(frame)
 
     def add_module(self, module: types.ModuleType) -> None:
@@ -118,11 +118,11 @@ class History:
         self._add(statements_of(source), self._scope_of(vars(module)), [], ())
 
     def _add_frame(self, frame: types.FrameType) -> None:
-        code, is_module = frame.f_code, frame.f_locals is frame.f_globals
+        code, is_module = frame.f_code, _is_module(frame)
         first_line = 0 if is_module else code.co_firstlineno
         statements = statements_of(text_of(code.co_filename), first_line, frame.f_lineno)
         outer = self._scope_of(frame.f_globals)
-        scope = outer if is_module else _local_scope(code, dict(frame.f_locals), outer)
+        scope = outer if is_module else _local_scope(code, _locals_of(frame), outer)
         self._add(statements, scope, [], ())
 
     def _scope_of(self, variables: dict[str, Any]) -> Scope:
@@ -181,6 +181,25 @@ def _lazily_exported(package: Any, name: str) -> Any:
     prefix, members_of = f"{package.__name__}.", program("versions").members_of
     modules = (one for key, one in sys.modules.copy().items() if key.startswith(prefix))
     return next((members_of(one)[name] for one in modules if name in members_of(one)), UNKNOWN)
+
+
+def _is_module(frame: types.FrameType) -> bool:
+    return frame.f_code.co_name == "<module>"
+
+
+def _locals_of(frame: types.FrameType) -> dict[str, Any]:
+    """Before Python 3.13, reading ``f_locals`` fills a dict that the frame keeps.
+
+    That dict would keep deleted variables alive, and it is the one that ``locals()`` returns.
+    """
+    if sys.version_info >= (3, 13) or not frame.f_code.co_flags & inspect.CO_OPTIMIZED:
+        return dict(frame.f_locals)
+    if not {"locals", "vars", "exec"}.isdisjoint(frame.f_code.co_names):
+        return {}
+    kept = frame.f_locals
+    variables = dict(kept)
+    kept.clear()
+    return variables
 
 
 def _local_scope(code: types.CodeType, values: dict[str, Any], outer: Scope) -> Scope:
