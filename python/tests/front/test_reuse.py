@@ -284,12 +284,12 @@ class SpecialCases(WithLibrary):
             warnings.warn("careful", stacklevel=1)
             return os.getpid()
 
-        with mock.patch.dict(os.environ, ACME_MAP__REUSE_PROCESSES="true"):
-            acme_js.local_cluster_setup(1)
         options = {"local": None, "n_workers": None, "reuse_processes": None}
         # Each slot of the worker has a process of its own.
         names = [*map(str, range(os.cpu_count())), "b"]
-        processes = [results(warn, output_dir=name, **options)[0] for name in names]
+        with mock.patch.dict(os.environ, ACME_MAP__REUSE_PROCESSES="true"):
+            acme_js.local_cluster_setup(1)
+            processes = [results(warn, output_dir=name, **options)[0] for name in names]
         self.assertLess(len(set(processes)), len(processes))
         [log] = Path("b").rglob("warn_0.log")
         self.assertEqual(log.read_text().count("UserWarning: careful"), 1)
