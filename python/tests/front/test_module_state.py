@@ -67,6 +67,15 @@ class Quick(Project):
             self.assertNotIn(b"secret", zipped.read("process") + zipped.read("shared"))
 
 
+class Refusal(Project):
+    def test_it_names_a_value_that_was_not_stored_before(self):
+        files, _ = CASES["assignment"]
+        script = "import config, model\nwork = model.fit\nif N == 7: config.RATE = N"
+        self.create(files, script, 'ParallelMap(work, [1], output_dir="out").compute(local=True)')
+        self.assertEqual(self.start(5).returncode, 0)
+        self.assertRegex(self.start(7).stderr, r"another version of fit .*config\.RATE changed")
+
+
 class Cases(Project):
     """Has a test for each of ``CASES``."""
 

@@ -18,8 +18,8 @@ export function changedParts({ before, now }: PickledPair): string[] {
   return Object.keys({ ...newParts, ...oldParts }).flatMap((name) => {
     if (oldParts[name] === newParts[name]) return [];
     // Skip added and removed variables: they result from an edited function, which is reported itself.
-    // Settings are always reported.
-    const isVariable = !name.includes(" ");
+    // Settings, and values that the program has stored in a module, are always reported.
+    const isVariable = !/[ .]/.test(name);
     if (isVariable && !(Object.hasOwn(oldParts, name) && Object.hasOwn(newParts, name))) return [];
     return (
       partialCompareWarning(name, name, { before, now }) ??
