@@ -101,6 +101,9 @@ export const lockFile = /[./_-](?:lock|lck|pid)(?:file)?$|\.lock\//i;
 /** The caches that tools keep in the temporary folder. */
 export const toolCacheNames = /\/(?:torchinductor_|tsx-|node-compile-cache|acme-compile-cache-)/;
 
+/** The folder of the observer's own records. It is inside the project if a script lies in `/tmp` itself. */
+export const recordsFolder = /\/acme-observe-\d+\//;
+
 export const temporaryFolders = ["/tmp", "/var/tmp", "/private/tmp", "/dev/shm"];
 export const temporaryVariables = ["TMPDIR", "TEMP", "TMP", "JOBLIB_TEMP_FOLDER"];
 

@@ -38,6 +38,12 @@ const userFiles = (folder: string, env: Environment = {}, lookedMs = Infinity) =
   new UserFiles([folder], env, { folder, lookedMs });
 
 describe("UserFiles", () => {
+  it("leaves out the observer's records, also if the temporary folder is the project", () => {
+    const files = userFiles(absolute("tmp"), { TMPDIR: absolute("tmp") });
+    expect(files.has(absolute("tmp/a.csv"))).toBe(true);
+    expect(files.has(absolute("tmp/acme-observe-1000/7-a.records"))).toBe(false);
+  });
+
   const files = userFiles(project, { MODULEPATH: "/apps/modules:/apps/more" });
 
   it.for([

@@ -232,7 +232,7 @@ export class UserFiles {
     if (known.packageFolder.test(folder) || known.libraryFolder.test(this.#belowProject(folder)))
       return "installed";
     const isBelow = (root: string) => this.#isBelow(folder, root);
-    if (this.#isInCache(folder)) return "unrelated";
+    if (this.#isInCache(folder) || known.recordsFolder.test(folder)) return "unrelated";
     if (!this.#isInProject(folder) && known.outerLibraryFolder.test(folder)) return "installed";
     const { root, names = [] } = this.#temporaryRoots.find((one) => isBelow(one.root)) ?? {};
     const [entry = ""] = path.slice(root?.length).split("/", 1);
