@@ -56,6 +56,8 @@ export class MapBatchJobs implements BatchJobs {
   readonly failedStart = this.#failedStart.promise;
   readonly #cluster: ClusterView;
   #bounds: AdaptOptions | undefined;
+  /** Why the cluster submits no more jobs. Those that it has may still finish the map. */
+  #stopReason: string | undefined;
   readonly #reconciler: ReconcilerView;
   readonly #parts: Pick<ClusterParts, "driver" | "job" | "kept" | "options">;
   readonly #jobByWorker = new Map<string, string>();
@@ -95,6 +97,8 @@ export class MapBatchJobs implements BatchJobs {
     // The maximum must allow at least one whole job, which may have a whole node's workers.
     const maximum = workers === 0 ? 0 : Math.max(workers, processes);
     this.#reconciler.serveMap();
+    // Adapting lets the cluster submit again.
+    this.#stopReason = undefined;
     try {
       this.#cluster.adapt({ ...mapAdaptOptions, ...this.#bounds, maximum });
     } catch (error) {
@@ -141,10 +145,14 @@ export class MapBatchJobs implements BatchJobs {
     if (job !== undefined) this.#jobsWithKill.add(job);
   }
 
+  #hasJobs(): boolean {
+    return this.#cluster.jobs().some(({ phase }) => phase !== "over");
+  }
+
   #onClusterEvent(event: ClusterEvent): void {
-    if (event.type === "error" && this.#jobByWorker.size === 0) {
-      this.#failedStart.resolve(event.message);
-    }
+    if (event.type === "error") this.#stopReason = event.message;
+    if (this.#stopReason !== undefined && (this.#jobByWorker.size === 0 || !this.#hasJobs()))
+      this.#failedStart.resolve(this.#stopReason);
     if (event.type === "worker" && event.change === "added") {
       this.#jobByWorker.set(event.address, event.job);
       const isNew = !this.#jobEnds.has(event.job) && !this.#parts.kept?.running.includes(event.job);

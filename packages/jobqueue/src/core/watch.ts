@@ -264,7 +264,9 @@ function onJobEnded(turn: StepContext, slot: Slot, outcome: BatchOutcome | "lost
   if (slot.leaveReason !== null) return;
   const endText = describeEnd(slot, outcome);
   // Workers that get the warning signal may exit before they are asked to.
-  const mayExit = slot.phase === "up" || (slot.phase === "silent" && slot.isNearLimit);
+  // So may those of a map on any signal: its calls limit how often they are interrupted.
+  const mayExit =
+    slot.phase === "up" || (slot.phase === "silent" && (slot.isNearLimit || state.servesMap));
   const exitedNormally = mayExit && outcome === "completed";
   recordEnd(turn, jobName(slot), endText, exitedNormally ? "info" : "warn");
   if (exitedNormally || isBlameless(slot, outcome)) return;

@@ -98,7 +98,14 @@ export type MapEvent =
    * A call was killed at a job limit and has since been restarted. If it is the first of a batch, the batch
    * is split.
    */
-  | { type: "killed"; index: number; size: JobSize | undefined; fault: Fault }
+  | {
+      type: "killed";
+      index: number;
+      size: JobSize | undefined;
+      fault: Fault;
+      /** How often that has happened in jobs of this size, also under earlier coordinators. */
+      lostAttempts?: number | undefined;
+    }
   /** The user has consumed `count` outcomes. */
   | { type: "taken"; count: number }
   /** The remaining calls are no longer needed. */

@@ -11,6 +11,7 @@
 // a task fails as a whole, its 100 calls are resent singly to find the faulty call.
 import { assertNever } from "@acme/protocol";
 import { mapCoreLimits } from "./limits.js";
+import { raiseMemory, restoreAttempts, scheduleRetry } from "./retries.js";
 import {
   type CallBatch,
   type CallEnd,
@@ -22,13 +23,11 @@ import {
   type MapEvent,
   type MapOutbox,
   type MapState,
-  mayBeOutOfMemory,
   newRetryState,
   noRemainingTasks,
   type OpenTask,
   type Queue,
   type RemainingTasks,
-  type RetryState,
   retryDelayMs,
   type StoredOutcome,
   type TaskId,
@@ -169,11 +168,13 @@ function onTaskForgotten(turn: Turn, taskId: TaskId, fault: Fault): void {
  * Cancels and fails the task of a killed call, which would be killed again in a job of the same size. Does
  * nothing if the call has already moved to a larger job.
  */
-function onKilled(turn: Turn, { index, size, fault }: Extract<MapEvent, { type: "killed" }>): void {
+function onKilled(turn: Turn, event: Extract<MapEvent, { type: "killed" }>): void {
   const { state, out } = turn;
+  const { index, size, fault, lostAttempts } = event;
   const [taskId] = [...state.tasks].find(([, { indexes }]) => indexes[0] === index) ?? [];
   if (taskId === undefined || state.retries.get(index)?.size !== size) return;
   out.cancel.push(taskId);
+  if (lostAttempts !== undefined) restoreAttempts(state, index, lostAttempts);
   onTaskFailed(turn, taskId, fault);
 }
 
@@ -232,24 +233,6 @@ function onFailed(turn: Turn, index: number, fault: Fault): void {
   releaseCall(state, index);
   out.outcomes.push({ index, status: "failed", attempts: retry.attempts, payload });
   if (onError === "fail-fast") stop(turn, "failed");
-}
-
-/** Raises a call's memory request, but not above the largest worker, or the call would wait forever. */
-function raiseMemory({ rules }: MapState, retry: RetryState, { death, memory }: Fault): void {
-  if (memory === null || !mayBeOutOfMemory(death)) return;
-  const { workerBytes, largestBytes } = memory;
-  const previousBytes = Math.max(retry.memoryBytes ?? rules.memoryBytes ?? 0, workerBytes);
-  const wantedBytes = Math.ceil(previousBytes * rules.retries.memoryFactor);
-  const bytes = Math.min(wantedBytes, Math.max(largestBytes, rules.memoryBytes ?? 0));
-  if (bytes > 0) retry.memoryBytes = bytes;
-}
-
-function scheduleRetry(state: MapState, index: number, atMs: number): void {
-  const { delayed } = state;
-  // Search from the end, since later failures are usually retried later.
-  let at = delayed.length;
-  while (at > 0 && (delayed[at - 1] as { atMs: number }).atMs > atMs) at -= 1;
-  delayed.splice(at, 0, { index, atMs });
 }
 
 function stop({ state, out }: Turn, end: MapEnd): void {

@@ -73,9 +73,9 @@ export class JobPools {
       others.length === 0 ? (definition.options.nWorkers ?? 0) : this.first.jobs.workers;
     const pool = Promise.resolve(this.first);
     this.#entries.set("", { pool, started: this.first, limit, slots: 0 });
+    this.#waitForStartFailure(this.first, first.clusterRequest).then(listener.onFatal);
     if (others.length === 0) return;
     this.#setWorkerLimit(this.first.jobs, limit, undefined);
-    this.#waitForStartFailure(this.first, first.clusterRequest).then(listener.onFatal);
     for (const group of others) {
       for (const index of group.indexes ?? []) this.#groupOfCall.set(index, group);
       // An earlier coordinator may have left jobs of a group whose calls are done.
@@ -232,7 +232,7 @@ export class JobPools {
     return { type: "slots", count } as const;
   }
 
-  /** Resolves only if the cluster gives up before it has had a worker. */
+  /** Resolves only if the cluster gives up, so that no worker can come. */
   async #waitForStartFailure({ jobs }: Pool, { neededBy }: ProvideOptions): Promise<Error> {
     const reason = await jobs.failedStart;
     return new NoClusterError(

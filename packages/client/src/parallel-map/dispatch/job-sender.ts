@@ -22,6 +22,7 @@ import type { CallSender, FailedCall, MapTask, SenderListener } from "./map-clus
 import { batchTaskKey, toFault } from "./task-sender.js";
 import {
   assessCutoff,
+  countAsAttempt,
   isNearEnd,
   outcomeAtJobEnd,
   type TimeLimitCutoff,
@@ -233,7 +234,8 @@ export class JobSender implements CallSender {
         Math.max(job?.endMs ?? 0, Date.now() + dispatchLimits.jobOverrunMs),
       );
       const outcome = jobs === undefined ? "may-run" : outcomeAtJobEnd(job);
-      if (outcome === "interrupted") delete this.#cutoffs[cutoffKey(batch)];
+      if (outcome === "interrupted")
+        this.#cutoffs[cutoffKey(batch)] = { ...cutoff, isFinal: false };
       if (outcome !== "timed-out") return false;
       this.#reportKill(batch, this.#pools.first.jobs, cutoff.worker, cutoff.walltimeMs);
       return true;
@@ -268,6 +270,9 @@ export class JobSender implements CallSender {
     const isTimeLimit = walltimeMs !== undefined;
     const canSplit = isTimeLimit && this.#batches.has(batch.taskId);
     if (index === undefined || (secondIndex !== undefined && !canSplit)) return;
+    const cutoff = isTimeLimit ? this.#cutoffs[cutoffKey(batch)] : undefined;
+    const counted = cutoff && countAsAttempt(cutoff);
+    if (counted) this.#cutoffs[cutoffKey(batch)] = counted;
     const kept = this.#definition.coordinator?.kept;
     if (kept)
       noteScriptKill(kept.folder, this.#task.idOf(index), worker, isTimeLimit ? "time" : "memory");
@@ -286,6 +291,7 @@ export class JobSender implements CallSender {
       type: "killed",
       index,
       size: batch.size,
+      lostAttempts: counted?.lostAttempts,
       fault: { ...fault, larger },
     });
   }

@@ -12,7 +12,16 @@ export interface TimeLimitCutoff extends JobTime {
   readonly count: number;
   /** True if no job of this size could give the call more time. */
   readonly isFinal: boolean;
+  /** How many attempts the call has lost at the time limit, under all coordinators. */
+  readonly lostAttempts?: number | undefined;
 }
+
+/** Counts a final cutoff as a lost attempt. It then says nothing about the next one, which has yet to start. */
+export const countAsAttempt = (cutoff: TimeLimitCutoff): TimeLimitCutoff => ({
+  ...cutoff,
+  isFinal: false,
+  lostAttempts: (cutoff.lostAttempts ?? 0) + 1,
+});
 
 export const isNearEnd = ({ endMs, walltimeMs }: JobTime, nowMs: number): boolean =>
   nowMs >= endMs - dispatchLimits.jobStartMs - dispatchLimits.jobEdgeShare * walltimeMs;
@@ -50,6 +59,7 @@ export function assessCutoff(
     ...times,
     worker,
     count,
+    lostAttempts: previousCutoff?.lostAttempts,
     isFinal: startedMs - Math.max(startMs, readyMs) <= maxStartDelayMs,
   };
 }
