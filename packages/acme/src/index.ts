@@ -221,6 +221,7 @@ export {
   type SharedValue,
   type StackedResults,
   StaleOutputError,
+  CallNotContinuedError,
   type SubmitOptions,
   secede,
   setCurrentClient,

@@ -123,6 +123,7 @@ function runText(preview: RunPreview, runArgs: string): string {
     ["failed", String(failed)],
     ["missing", missing === null ? "?" : String(missing)],
     ...timeRows(run),
+    ...startRows(run),
     ["size", formatBytes(bytes, "short")],
     ...earlierVersionRows(run),
     ["container", container ?? "none"],
@@ -260,6 +261,19 @@ function timeRows(run: RunDescription): [string, string][] {
       `${callName(slowest, run.fromPython)}${inputsText(run, index)}: ${secondsText(seconds)}`,
     ],
   ];
+}
+
+function startRows({ continued, fromPython }: RunDescription): [string, string][] {
+  const { maxListedInputs } = commandLimits;
+  const lines = continued
+    .toSorted((a, b) => b.starts - a.starts)
+    .slice(0, maxListedInputs)
+    .map(
+      (one) =>
+        `${callName(one, fromPython)}: ${one.starts} starts, ${secondsText(one.seconds)} in all`,
+    );
+  if (continued.length > lines.length) lines.push(`… and ${continued.length - lines.length} more`);
+  return lines.map((line, at) => [at === 0 ? "continued" : "", line]);
 }
 
 function secondsText(seconds: number): string {

@@ -1,6 +1,8 @@
 // The errors with which a worker ends a call, whatever kind of function it runs.
 import { AcmeError, isAcmeError } from "@acme/protocol";
+import { formatClock } from "@acme/runtime/text";
 import { callLimits } from "./limits.js";
+import { startLimits } from "./starts/limits.js";
 
 /** Thrown when a call exceeds its `timeLimitMs`. */
 export class CallTimeoutError extends AcmeError {
@@ -28,12 +30,35 @@ export class CallInterruptedError extends AcmeError {
 
   constructor(signal: string, worker = "", ranMs = 0) {
     super(
-      `the call was interrupted by ${signal} to its job, which was cancelled, preempted or at its ` +
-        "time limit: if the call takes longer than a job may run, ask for a longer walltime",
+      (spell) =>
+        `the call was interrupted by ${signal} to its job, which was cancelled, preempted or at its ` +
+        "time limit: if the call takes longer than a job may run, ask for a longer walltime; if it " +
+        `continues from its own files, give ${spell("checkpoints: true", "--checkpoints")}`,
     );
     this.signal = signal;
     this.worker = worker;
     this.ranMs = ranMs;
+  }
+}
+
+/** Thrown instead of starting a call with `checkpoints` again: it makes no progress, or has had too many starts. */
+export class CallNotContinuedError extends AcmeError {
+  readonly code = "CALL_NOT_CONTINUED";
+  readonly reason: "no-progress" | "too-many";
+  /** The number of its starts. */
+  readonly starts: number;
+
+  constructor(reason: CallNotContinuedError["reason"], starts: number, ranMs: number) {
+    const history = `${starts} starts, ${formatClock(Math.round(ranMs / 1_000))} in all`;
+    super((spell) =>
+      reason === "no-progress"
+        ? `the call made no progress in ${startLimits.idleStarts} whole jobs in a row (${history}): it ` +
+          `changed no file other than logs. Let it save a checkpoint within a job, or raise ${spell("walltime")}`
+        : `the call has not finished after ${history}, which is the limit: check that it continues ` +
+          "from its checkpoint, and resume the run to let it go on",
+    );
+    this.reason = reason;
+    this.starts = starts;
   }
 }
 

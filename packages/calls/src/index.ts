@@ -45,6 +45,7 @@ export { UsageMeter } from "./command/usage-meter.js";
 export { textOf } from "./command/value-text.js";
 export {
   CallInterruptedError,
+  CallNotContinuedError,
   CallTimeoutError,
   FileOverwrittenError,
   isOutOfMemory,
@@ -82,4 +83,11 @@ export type { PythonResult } from "./python/python-result.js";
 export { callEnvironment, type PythonSpec, type SpareSpec } from "./python/python-spec.js";
 export { callPython, renewPython, startPython } from "./python/run-python.js";
 export { seed31Of, seedOf } from "./seeds.js";
+export { startLimits } from "./starts/limits.js";
+export {
+  type CallStarts,
+  continuedCalls,
+  laterStarts,
+  startsFolder,
+} from "./starts/start-files.js";
 export { getTaskContext, programContext, type TaskContext } from "./task-context.js";

@@ -9,6 +9,7 @@ import type { Dependency } from "@acme/runs/write";
 import { callStorage, runningTask } from "@acme/runtime/task";
 import type { OverwriteLogs } from "./observe/overwrites/overwrite-log.js";
 import { seed31Of, seedOf, seedSourceFromKey } from "./seeds.js";
+import type { StartWarning } from "./starts/start-warning.js";
 
 /** Information about the running call; see {@link getTaskContext}. */
 export interface TaskContext {
@@ -57,6 +58,8 @@ export interface ProgramContext extends TaskContext {
   usage?: CallUsage | undefined;
   /** Undefined if the call's use of files is not observed. */
   files?: CallFiles | undefined;
+  /** Present if the call continues from its checkpoints. */
+  readonly start?: ContinuedCall | undefined;
   /**
    * Present if a Python process may keep the result's large arrays and write them to the file itself.
    *
@@ -65,6 +68,19 @@ export interface ProgramContext extends TaskContext {
   holdArrays?: ((arrays: HeldArrays, done: () => void) => void) | undefined;
   /** Registers a program whose exit the call waits for after a timeout. */
   stopsWith?(programEnded: Promise<unknown>): void;
+}
+
+/** @internal The current start of a call that continues from its checkpoints. */
+export interface ContinuedCall {
+  /** Whether it follows an earlier start. */
+  readonly isLater: boolean;
+  readonly warning: Pick<StartWarning, "give" | "scriptSignal">;
+  /**
+   * Registers a process of the call, which is then warned and has its records read while it runs.
+   *
+   * @returns the function to call at its end, while `read` still works
+   */
+  follow(pid: number | undefined, read: () => CallRecords): () => void;
 }
 
 /** The time and the result bytes that a task has left. */
@@ -135,6 +151,8 @@ export interface CallRecords {
   readonly startMs: number;
   /** Further folders that hold the user's files, even below /tmp or /usr: those of a Python function. */
   readonly project?: readonly string[] | undefined;
+  /** The files to which a program that is still running prints. */
+  readonly logs?: readonly string[] | undefined;
 }
 
 /** @internal What a Python process has used since its last answer. All paths are absolute. */
@@ -162,9 +180,10 @@ export interface CallFiles {
   /**
    * Called just before the user's function runs.
    *
+   * @param python - the process that runs it, as given to `observe`
    * @throws errors of the file system
    */
-  start(): void;
+  start(python?: object): void;
   /** @param process - the same object for all calls of one Python process */
   observe(process: object, files: ObservedFiles): void;
   /** Whether programs are to run with the preloaded library. */

@@ -233,6 +233,7 @@ export {
   Shared,
   type StackedResults,
   StaleOutputError,
+  CallNotContinuedError,
   scriptCalls,
   shared,
   storedFunctionIn,

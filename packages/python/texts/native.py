@@ -27,10 +27,17 @@ class Library:
         if path is not None and os.environ.get(VARIABLE) == path:
             with contextlib.suppress(OSError):
                 self._descriptor = os.open(path, os.O_RDWR)
+                self._appending = os.open(path, os.O_WRONLY | os.O_APPEND)
                 self._inode = os.fstat(self._descriptor).st_ino
                 self._file = records.AppendedFile(self._descriptor, erases=True)
                 self._record_libraries = _libraries_recorder()
                 self.is_loaded = True
+
+    def append(self, record: records.Record) -> None:
+        """Adds a record of Python's own hooks, unless the function has closed the descriptor."""
+        with contextlib.suppress(OSError):
+            if self.is_loaded and os.fstat(self._appending).st_ino == self._inode:
+                os.write(self._appending, records.joined([record]).encode())
 
     def take(self) -> str:
         """Returns the records since the last time."""

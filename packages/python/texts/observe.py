@@ -44,6 +44,8 @@ class Observer:
         self.has_library = has_library
         self.events: list[Record] = []
         self.is_child = False
+        #: Also receives each record, at once.
+        self.copy_to: Callable[[Record], None] | None = None
         self.caches = Caches(places)
         self.variables = environment.VariableReads(places, self.note)
         self.code_uses = code_use.CodeUses(self.note, lambda: self.is_child)
@@ -146,6 +148,8 @@ class Observer:
             return
         else:
             self._seen.add(event)
+        if self.copy_to is not None and head[0].isupper():
+            self.copy_to(event)
         if self.is_child:
             self._write(event)
         elif len(self.events) < EVENTS_MAX or head in (MODULE, code_use.USE):

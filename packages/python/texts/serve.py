@@ -299,6 +299,7 @@ class Calls:
         if self.notebook is not None:
             values[0][generators.REPEAT] = str(head["repeat"])
         self._variables.publish(head["environment"])
+        self._observer.copy_to = self._library.append if "mayBeKilled" in head else None
         self.reports.begin()
         os.chdir(self._folder)
         keywords = {name: values[count + at] for at, name in enumerate(head["keywords"])}

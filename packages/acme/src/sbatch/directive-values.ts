@@ -73,6 +73,12 @@ export function parseBatchSignal(text: string) {
   return { signal, leadMs: Number(seconds) * 1_000 };
 }
 
+/** Returns how long before the time limit a `--signal` that is meant for the steps is due. */
+export function parseStepSignalLeadMs(text: string): number | undefined {
+  const match = /^(?:R:)?\w+(?:@(\d+))?$/i.exec(text);
+  return match ? Number(match[1] ?? 60) * 1_000 : undefined;
+}
+
 /** Returns the variables that `--export` assigns. A value in quotes may contain commas. */
 export function parseExports(text: string): Record<string, string> {
   const assignments = text.matchAll(/(?:^|,)(\w+)=(?:"([^"]*)"|'([^']*)'|([^,]*))/g);

@@ -23,7 +23,7 @@ cancels the run.`;
 
 /** Returns a command that has only our own options. */
 export function createOptionParser(): Command {
-  const { local, maxMem, maxWalltime, retries, onError, thenCommand } = mapOptions;
+  const { local, maxMem, maxWalltime, retries, checkpoints, onError, thenCommand } = mapOptions;
   const { update, redo, acceptNewCode, acceptChanges, needs, makes, ignore, observe } = mapOptions;
   const command = new Command("sbatch")
     .description("run an unchanged SLURM array script as a map")
@@ -36,7 +36,7 @@ export function createOptionParser(): Command {
     .option("--wait", "wait for the run to end, and exit with 1 if an index has failed")
     .option("--dry-run", "show the translation and what would be computed, without submitting")
     .option("--job-per-call", "give each call its own job, for programs that use the job's id");
-  addFlags(command, [local, maxMem, maxWalltime, retries, onError, thenCommand]);
+  addFlags(command, [local, maxMem, maxWalltime, retries, checkpoints, onError, thenCommand]);
   addFlags(command, [update, redo, acceptNewCode, acceptChanges, needs, makes, ignore, observe]);
   return command.addHelpText("after", help).exitOverride();
 }

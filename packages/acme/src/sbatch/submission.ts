@@ -22,6 +22,7 @@ import {
   parseArray,
   parseBatchSignal,
   parseExports,
+  parseStepSignalLeadMs,
   rangeVariables,
 } from "./directive-values.js";
 import { addEnvironmentOptions, type Directives, readHeader, setDirective } from "./directives.js";
@@ -201,6 +202,7 @@ export function describeScript(submission: Submission, settings: ScriptSettings)
     scratchVariables: scratchVariablesIn(code),
     timeLimitMs: hasTimeLimit ? minutes * 60_000 : undefined,
     warning: parseBatchSignal(directives.get("signal") ?? ""),
+    stepWarningLeadMs: parseStepSignalLeadMs(directives.get("signal") ?? ""),
     mayRequeue: !directives.has("no-requeue"),
   };
 }

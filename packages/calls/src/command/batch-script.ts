@@ -77,6 +77,8 @@ export interface BatchScript extends ScriptJobShape {
   /** `--signal=B:…`. SLURM would send it to the worker, so the worker sends it to the script instead. */
   readonly warning: { readonly signal: string | number; readonly leadMs: number } | undefined;
   readonly mayRequeue: boolean;
+  /** How long before the time limit SLURM signals the script's steps, for a `--signal` without `B:`. */
+  readonly stepWarningLeadMs?: number | undefined;
 }
 
 /**

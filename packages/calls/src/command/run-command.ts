@@ -80,6 +80,8 @@ async function runToEnd(
   const observation =
     context.files && new ObservedStart({ ...command, folder }, context.files.preloads);
   observation?.linkLogs(context.files?.overwriteLogs);
+  const logs = () => script?.logPaths ?? [call.log ?? []].flat();
+  let unfollow: (() => void) | undefined;
   try {
     const env = Object.assign(command.env, observation?.variables, {
       ACME_GUARD: guard.begin(graceMs),
@@ -89,6 +91,11 @@ async function runToEnd(
       throw startError(call, error);
     });
     const group = new ProcessGroup(program.pid, guard, graceMs);
+    if (observation)
+      unfollow = context.start?.follow(program.pid, () => ({
+        ...observation.peek(),
+        logs: logs(),
+      }));
     output.onUnusable(() => void group.stop());
     const rules = { timeLimitMs: spec.timeLimitMs, script, graceMs, signal };
     const meter = new UsageMeter(program.pid, program.hasNoUsage).start();
@@ -106,11 +113,8 @@ async function runToEnd(
   } finally {
     guard.release();
     output.close();
-    if (observation)
-      context.files?.observeProgram(
-        observation.close(),
-        script?.logPaths ?? [call.log ?? []].flat(),
-      );
+    unfollow?.();
+    if (observation) context.files?.observeProgram(observation.close(), logs());
   }
 }
 

@@ -13,7 +13,7 @@ import { runningTask } from "@acme/runtime/task";
 import { parseScriptJob, scriptJobVariable } from "@acme/runtime/values";
 import { startedCallsVariable } from "../begun-calls.js";
 import { batchScriptLimits } from "../limits.js";
-import type { TaskContext } from "../task-context.js";
+import type { ContinuedCall, ProgramContext, TaskContext } from "../task-context.js";
 import { type BatchScript, expandLogName, logLocation, prepareScript } from "./batch-script.js";
 import { CommandStartError } from "./command-errors.js";
 import { killMessages, recordScriptLog } from "./kill-notes.js";
@@ -35,17 +35,22 @@ export class ScriptCall {
   #inputFd: number | undefined;
   #copyTimer: NodeJS.Timeout | undefined;
   readonly #taskId: number;
+  readonly #continued: ContinuedCall | undefined;
   readonly #exited = new AbortController();
 
   /** @throws CommandStartError if the call must not be repeated; the error that reschedules the task */
-  constructor(script: BatchScript, call: ProgramCall, context: TaskContext) {
+  constructor(script: BatchScript, call: ProgramCall, context: ProgramContext) {
     this.#script = script;
     this.#taskId = context.taskId;
+    this.#continued = context.start;
+    const { warning, stepWarningLeadMs: stepLeadMs } = script;
+    if (context.start && this.#job && (warning || stepLeadMs !== undefined))
+      context.start.warning.scriptSignal = stepLeadMs === undefined ? "to-script" : { stepLeadMs };
     if (this.#job !== undefined) {
       const isRetiring = this.#retireIfExhausted();
       if (isRetiring && isJobUsed) runningTask()?.reschedule?.();
       isJobUsed = true;
-      if (!script.mayRequeue) rejectRequeue(call, context);
+      if (!script.mayRequeue && !context.start) rejectRequeue(call, context);
     }
     this.command = prepareScript(script, call.args, call.env);
   }
@@ -66,6 +71,7 @@ export class ScriptCall {
 
   /** The limit that the worker enforces. Null if there is none, or if the end of the job is the limit. */
   #timeLimitMs(): number | null {
+    if (this.#continued) return null;
     const { timeLimitMs = null } = this.#script;
     if (timeLimitMs === null || this.#job === undefined) return timeLimitMs;
     const { callLimitMs, jobLimitMs } = this.#job;
@@ -130,7 +136,8 @@ export class ScriptCall {
     const script = this.#script;
     const { output, error = output, input } = script;
     const shouldAppend = async () =>
-      script.appends ?? (this.#job !== undefined && queryFileAppend());
+      this.#continued?.isLater ||
+      (script.appends ?? (this.#job !== undefined && queryFileAppend()));
     try {
       for (const pattern of [output, error]) {
         const location = logLocation(pattern, script, start);
@@ -159,7 +166,10 @@ export class ScriptCall {
     if (!warning || !this.#job) return;
     const leftMs = this.#job.startMs + this.#job.jobLimitMs - Date.now();
     waitForWarning(warning.leadMs, leftMs, this.#exited.signal).then(
-      () => send(warning.signal),
+      () => {
+        this.#continued?.warning.give();
+        send(warning.signal);
+      },
       () => {},
     );
   }

@@ -36,6 +36,13 @@ export async function queryJobTime(): Promise<JobTime | undefined> {
   return { limitMs, remainingMs: parseDuration(timeLeft) ?? 0, partition };
 }
 
+/** Returns a job's state, such as `RUNNING`. Undefined if SLURM does not answer, or has forgotten the job. */
+export async function queryJobState(id: string): Promise<string | undefined> {
+  const options = ["--noheader", "--all", "--states=all", `--jobs=${id}`, "--format=%A %T"];
+  const rows = (await query("squeue", ...options)).split("\n");
+  return rows.find((row) => row.startsWith(`${id} `))?.split(" ")[1];
+}
+
 function parseDuration(text: string): number | undefined {
   if (text === "UNLIMITED") return Number.POSITIVE_INFINITY;
   const [, days = 0, hours = 0, minutes, seconds] =

@@ -16,6 +16,11 @@ export interface Callable {
 
 /** Runs one attempt of a call. Returns its value, or a promise of the value. */
 export function callOnce(job: Callable, call: CurrentCall, args: readonly unknown[]): unknown {
+  const { start } = call;
+  return start ? start.run(call, () => invokeCall(job, call, args)) : invokeCall(job, call, args);
+}
+
+function invokeCall(job: Callable, call: CurrentCall, args: readonly unknown[]): unknown {
   const fn = job.fn as (...args: readonly unknown[]) => unknown;
   const { timeLimitMs, prepare } = job;
   const invoke = () => awaitResult(fn(...args));

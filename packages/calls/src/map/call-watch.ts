@@ -15,7 +15,12 @@ import {
   statOf,
 } from "@acme/runs/write";
 import { getOrInsert } from "@acme/runtime/values";
-import { type CallPathContext, type FilePattern, fillPatterns } from "../command/declared-files.js";
+import {
+  type CallPathContext,
+  type FilePattern,
+  filesOf,
+  fillPatterns,
+} from "../command/declared-files.js";
 import { StaleOutputError, VariableLostError } from "../errors.js";
 import { type FileActivity, outputOf } from "../observe/file-activity.js";
 import { type NodeRecorder, nodeRecorder } from "../observe/node-records.js";
@@ -29,6 +34,7 @@ import { declaredOutputs, essentialOutputs, staleOutputsUsed } from "./call-outp
 import { commandLine, filesNamedBy } from "./call-paths.js";
 import { ProcessWatch } from "./process-watch.js";
 import { isNewSession, type SessionWatch, sessionWatch, type WatchRules } from "./session-watch.js";
+import { UnfinishedAttempt } from "./unfinished-attempt.js";
 
 const pythonProcesses = new WeakMap<object, ProcessWatch>();
 
@@ -127,6 +133,9 @@ export class CallWatch implements CallFiles {
   #attempt: Attempt | undefined;
   /** The records of the programs that a JavaScript function has run through `command()`. */
   #programRecords: CallRecords[] = [];
+  /** The Python process of the call, once that has imported the function. */
+  #python: ProcessWatch | undefined;
+  #unfinished: UnfinishedAttempt | undefined;
 
   constructor(session: SessionWatch, call: WatchedCall, recorder: NodeRecorder | undefined) {
     this.#session = session;
@@ -142,7 +151,53 @@ export class CallWatch implements CallFiles {
     return this.#session.overwriteLogs;
   }
 
-  start(): void {
+  /** Present if the call is a JavaScript function. */
+  get recorder(): NodeRecorder | undefined {
+    return this.#recorder;
+  }
+
+  /** The existing files that `makes` names. */
+  declaredFiles(): string[] {
+    return this.#call.makes.flatMap((pattern) => filesOf(pattern) ?? []);
+  }
+
+  /**
+   * Records what the running call has done so far. Returns undefined if it has not begun.
+   *
+   * @param ofProcesses - the records of its programs or its Python process
+   * @throws errors of the file system
+   */
+  recordSoFar(ofProcesses: readonly CallRecords[]) {
+    const session = this.#session;
+    const { id, makes } = this.#call;
+    const own = this.#recorder && { text: this.#recorder.peekCall(), env: process.env };
+    const all: Omit<CallRecords, "startMs">[] = [...(own ? [own] : []), ...ofProcesses];
+    if (this.#attempt === undefined || all[0] === undefined) return undefined;
+    const watched = own ? executor?.process : this.#python;
+    const records = {
+      env: all[0].env,
+      text: all.map(({ text }) => text).join(""),
+      unavailable: all.find((one) => one.unavailable)?.unavailable,
+      startMs: this.#attempt.startMs,
+      project: watched?.project,
+    };
+    const isModule = (path: string) =>
+      watched !== undefined && (watched.modules.has(path) || session.rules.sources.has(path));
+    const logs = new Set(ofProcesses.flatMap((one) => one.logs ?? []));
+    const activity = session.activityOf(records, (path) => isModule(path) || logs.has(path));
+    const stale = this.#staleOutputsUsed(activity, watched);
+    const stalePaths = stale.map(({ path }) => path);
+    this.#unfinished ??= new UnfinishedAttempt(session, id);
+    this.#unfinished.write(activity, watched, stalePaths);
+    return {
+      written: activity.outputs.flatMap(([path, how]) => (how === "folder" ? [] : path)),
+      isObserved: activity.gaps.length + (watched?.gaps.size ?? 0) === 0 || makes.length > 0,
+      stale: stale[0] && { paths: this.#shown(stale), reason: stale[0].reason },
+    };
+  }
+
+  start(python?: object): void {
+    this.#python ??= python && pythonProcesses.get(python);
     const { folder, revision, replaces, lookedMs } = this.#session.rules;
     if (this.#attempt !== undefined) return;
     // Write this line immediately: the call may be killed, or its node lost, halfway through rewriting its
@@ -254,7 +309,7 @@ export class CallWatch implements CallFiles {
     const attempt = this.#finish();
     if (attempt === undefined) return;
     const { activity, process } = attempt;
-    const { staleOutputs, rules } = this.#session;
+    const { rules } = this.#session;
     const lost = rules.lostVariables.find(
       (name) => isUsersVariable(name) && (activity?.variables.has(name) || process?.hasRead(name)),
     );
@@ -263,22 +318,25 @@ export class CallWatch implements CallFiles {
       this.#record(attempt, "failed", undefined);
       throw error;
     }
-    const stale =
-      staleOutputs.size === 0
-        ? []
-        : [
-            ...(process?.stateIn(this.#session).stale ?? []),
-            ...(activity ? staleOutputsUsed(activity, staleOutputs, this.#call.id) : []),
-          ];
+    const stale = this.#staleOutputsUsed(activity, process);
     this.#record(attempt, stale.length === 0 ? "succeeded" : "failed", value, stale);
     const [first] = stale;
-    if (first === undefined) return;
-    const shown = (path: string) =>
-      path.startsWith(`${rules.cwd}/`) ? relative(rules.cwd, path) : path;
-    throw new StaleOutputError(
-      stale.map(({ path }) => shown(path)),
-      first.reason,
-    );
+    if (first !== undefined) throw new StaleOutputError(this.#shown(stale), first.reason);
+    this.#unfinished?.remove();
+  }
+
+  #staleOutputsUsed(activity: FileActivity | undefined, process: ProcessWatch | undefined) {
+    const { staleOutputs } = this.#session;
+    if (staleOutputs.size === 0) return [];
+    return [
+      ...(process?.stateIn(this.#session).stale ?? []),
+      ...(activity ? staleOutputsUsed(activity, staleOutputs, this.#call.id) : []),
+    ];
+  }
+
+  #shown(outputs: readonly StaleOutput[]): string[] {
+    const { cwd } = this.#session.rules;
+    return outputs.map(({ path }) => (path.startsWith(`${cwd}/`) ? relative(cwd, path) : path));
   }
 
   /** Ends the observation of a call that has failed. Returns the likely cause, if that is another call. */

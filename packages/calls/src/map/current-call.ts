@@ -14,7 +14,7 @@ import { makeSubfolder } from "@acme/runtime/files";
 import { callStorage, runningTask } from "@acme/runtime/task";
 import { callLimits } from "../limits.js";
 import { seed31Of, seedOf } from "../seeds.js";
-import type { ProgramContext } from "../task-context.js";
+import type { ContinuedCall, ProgramContext } from "../task-context.js";
 import type { CallWatch } from "./call-watch.js";
 
 /** The part of the context that all calls of a run share. */
@@ -26,6 +26,8 @@ export interface ContextRules extends LogRules {
   readonly gracePeriodMs?: number | undefined;
   /** For a Python function, each call's `repeat` by its number. Missing entries are 0. */
   readonly repeats?: readonly number[] | undefined;
+  /** Set by the worker for a call that continues from its checkpoints. */
+  readonly start?: CurrentCall["start"];
 }
 
 interface CallInfo {
@@ -49,12 +51,15 @@ export class CurrentCall implements ProgramContext {
   needsNewProcess = false;
   usage: CallUsage | undefined;
   files: CallWatch | undefined;
+  readonly start:
+    | (ContinuedCall & { run(call: CurrentCall, invoke: () => unknown): Promise<unknown> })
+    | undefined;
   /** The result's arrays that Python holds until this call is closed. */
   held: HeldArrays | undefined;
   readonly holdArrays: ProgramContext["holdArrays"];
   #releaseArrays: (() => void) | undefined;
   readonly #rules: ContextRules;
-  readonly #timeoutController: AbortController | undefined;
+  readonly #abortController: AbortController | undefined;
   #programsEnded: Promise<void> | undefined;
   #signal: AbortSignal | undefined;
   #log: CallLog | undefined;
@@ -65,7 +70,9 @@ export class CurrentCall implements ProgramContext {
     this.taskId = index;
     this.attempt = attempt;
     this.#rules = rules;
-    this.#timeoutController = timeLimitMs === undefined ? undefined : new AbortController();
+    this.start = rules.start;
+    const mayAbort = timeLimitMs !== undefined || rules.start !== undefined;
+    this.#abortController = mayAbort ? new AbortController() : undefined;
     if (mayHoldArrays) this.holdArrays = this.#hold;
   }
 
@@ -103,7 +110,7 @@ export class CurrentCall implements ProgramContext {
 
   get signal(): AbortSignal {
     if (this.#signal !== undefined) return this.#signal;
-    const signals = [runningTask()?.signal, this.#timeoutController?.signal].filter(
+    const signals = [runningTask()?.signal, this.#abortController?.signal].filter(
       (one) => one !== undefined,
     );
     this.#signal = signals.length === 1 ? (signals[0] as AbortSignal) : AbortSignal.any(signals);
@@ -116,7 +123,7 @@ export class CurrentCall implements ProgramContext {
   }
 
   stopsWith(programEnded: Promise<unknown>): void {
-    if (this.#timeoutController === undefined) return;
+    if (this.#abortController === undefined) return;
     this.#programsEnded = Promise.allSettled([this.#programsEnded, programEnded]).then(() => {});
   }
 
@@ -125,10 +132,21 @@ export class CurrentCall implements ProgramContext {
    * overlap with them.
    */
   async timeOut(): Promise<void> {
-    this.#timeoutController?.abort(
+    this.#abortController?.abort(
       new DOMException("The call exceeded its time limit", "TimeoutError"),
     );
     await this.#programsEnded;
+  }
+
+  /** Stops a call that has a `start`. */
+  abort(reason: Error): void {
+    this.#abortController?.abort(reason);
+  }
+
+  /** Separates what follows from the output of earlier starts. */
+  beginLog(heading: string): void {
+    this.#log ??= new CallLog(this.#rules, this.taskId, this.attempt);
+    this.#log.writeHeading(heading);
   }
 
   readonly log = (...values: readonly unknown[]): void => {
@@ -220,6 +238,11 @@ class CallLog {
     this.#path = logs === null ? undefined : join(logs, `${name}_${index}.log`);
     this.#hasHeading = attempt > 1;
     if (attempt > 1) this.#writeToLog(attemptHeading(attempt));
+  }
+
+  writeHeading(heading: string): void {
+    this.#hasHeading = true;
+    this.#writeToLog(heading);
   }
 
   write(data: string | Uint8Array): void {

@@ -75,6 +75,8 @@ export interface CallJob extends Callable {
   readonly run?: RunIdentity | undefined;
   /** Whether to record each call's start, because the coordinator may be killed together with the call. */
   readonly notesBegun?: boolean | undefined;
+  /** Whether calls continue from their own files in further jobs. Each task then has one call. */
+  readonly checkpoints?: boolean | undefined;
 }
 
 /** The calls of one task. Each row has a call's number, followed by its unshared arguments. */

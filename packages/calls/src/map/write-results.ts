@@ -13,6 +13,7 @@ import {
 } from "@acme/runs/write";
 import { existsNow, isGone, systemErrorCode } from "@acme/runtime/files";
 import { exportsOf } from "@acme/serialize";
+import { runAsStart } from "../starts/run-start.js";
 import { type CallsReport, reportOrThrow } from "./calls-report.js";
 import { type CallJob, runTaskCalls, type SentCalls } from "./make-calls.js";
 
@@ -27,8 +28,11 @@ export function writeResults(
   sent: SentCalls,
   ...shared: unknown[]
 ): Promise<CallsReport> {
-  if (job.kind === "packed") return reportOrThrow(runPacked(job, sent, shared));
-  return reportOrThrow(runTaskCalls(job, sent, shared, new ResultFiles(job)));
+  const run = (one: CallJob & StorePlace) =>
+    one.kind === "packed"
+      ? runPacked(one, sent, shared)
+      : runTaskCalls(one, sent, shared, new ResultFiles(one));
+  return reportOrThrow(job.checkpoints ? runAsStart(job, sent, run) : run(job));
 }
 
 async function runPacked(job: CallJob & StorePlace, sent: SentCalls, shared: readonly unknown[]) {

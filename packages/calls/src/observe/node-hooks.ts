@@ -63,6 +63,10 @@ function installHooks(): NodeRecorder {
       modules.catchUp();
       return recording.endCall();
     },
+    peekCall: () => recording.callText,
+    onRecord(listener) {
+      recording.onCallRecord = listener;
+    },
     unrecorded: (work) => recording.unrecorded(work),
     replaceExecutor,
   };

@@ -14,6 +14,7 @@ export class Recording {
   marks: NodeMarks | undefined;
   /** The files that the operation which is about to run will read. */
   readonly reads: string[] = [];
+  onCallRecord: (() => void) | undefined;
   #isInCall = false;
   #call: RecordList | undefined;
   #outside: RecordList | undefined;
@@ -39,7 +40,14 @@ export class Recording {
 
   /** Adds a record even between the calls of a task, because what it describes happens only once. */
   addLasting(record: NodeRecord): void {
-    this.#list().add(record);
+    const list = this.#list();
+    const charsBefore = list.text.length;
+    list.add(record);
+    if (this.#isInCall && list.text.length > charsBefore) this.onCallRecord?.();
+  }
+
+  get callText(): string {
+    return this.#call?.text ?? "";
   }
 
   #list(): RecordList {

@@ -15,6 +15,10 @@ export interface NodeRecorder {
   beginCall(logs: OverwriteLogs): void;
   /** The records since `beginCall`. Empty if the call used nothing, or has already ended. */
   endCall(): string;
+  /** The records of the running call so far. */
+  peekCall(): string;
+  /** Sets the function to call after each record of a call. A timer would not run while the call computes. */
+  onRecord(listener: (() => void) | undefined): void;
   /** Runs acme's own synchronous work inside a call without recording. */
   unrecorded<T>(work: () => T): T;
   /** Makes the worker run the current task again in a new executor, without counting an attempt or a crash. */

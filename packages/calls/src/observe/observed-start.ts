@@ -106,6 +106,12 @@ export class ObservedStart {
     return this.#buildRecords();
   }
 
+  /** Returns the records that have not been taken from the file, and leaves them there. */
+  peek(): CallRecords {
+    // Python overwrites what it has taken with zeros.
+    return this.#buildRecords(this.#file?.read().replace(/^\0+/, ""));
+  }
+
   /** Ends the observation, and returns its records. */
   close(): CallRecords {
     return this.#buildRecords(this.#file?.close());

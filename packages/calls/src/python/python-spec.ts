@@ -48,7 +48,8 @@ export function buildCallRequest(
   const environment = callEnvironment(context);
   const keywords = { ...spec.keywords, ...callKeywords };
   const { repeat = context.seed, holdArrays } = context;
-  return { args, keywords, environment, repeat, holdsArrays: holdArrays !== undefined };
+  const flags = { holdsArrays: holdArrays !== undefined, mayBeKilled: context.start && true };
+  return { args, keywords, environment, repeat, ...flags };
 }
 
 /** Returns the environment variables that identify a call. */

@@ -338,7 +338,8 @@ class SlotProcess {
   /** Runs one call inside `use`, and decides whether the process must be replaced afterwards. */
   async call(inputs: readonly unknown[]): Promise<unknown> {
     const context = this.#context;
-    context.files?.start();
+    context.files?.start(this);
+    const unfollow = context.start?.follow(this.#python.pid, () => this.#observation.peek());
     this.#callCount += 1;
     this.#mustRetire = this.#callCount === this.#spec.callsPerProcess;
     try {
@@ -359,6 +360,7 @@ class SlotProcess {
       }
       throw error;
     } finally {
+      unfollow?.();
       context.pythonMs = this.#python.durationMs;
       context.warned = this.#python.warned;
       this.#reportFiles(false);

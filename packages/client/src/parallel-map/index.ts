@@ -6,6 +6,7 @@ export {
   JobFileSharedError,
   ScriptEditedError,
   StaleOutputError,
+  CallNotContinuedError,
   type TaskContext,
 } from "@acme/calls";
 export type { TypedArray } from "@acme/hdf5";

@@ -104,6 +104,8 @@ interface Call {
   readonly environment: Readonly<Record<string, string>>;
   /** Large arrays of the result may stay in Python; see {@link CallProcess.held}. */
   readonly holdsArrays?: boolean | undefined;
+  /** If set, Python's hooks write their records to the library's file at once, since no answer may come. */
+  readonly mayBeKilled?: boolean | undefined;
 }
 
 /** Python ends a batch early when it reaches one of these limits. */
@@ -270,7 +272,7 @@ export class CallProcess {
     );
   }
 
-  #encode({ args, keywords, environment, repeat = 0, holdsArrays = false }: Call) {
+  #encode({ args, keywords, environment, repeat = 0, holdsArrays = false, mayBeKilled }: Call) {
     const keywordEntries = Object.entries(keywords).filter(([, value]) => value !== undefined);
     const values = [...args, ...keywordEntries.map(([, value]) => value)];
     // Skip objects that the previous call also received, since shared arguments may be large.
@@ -287,6 +289,7 @@ export class CallProcess {
       environment,
       repeat,
       holdsArrays,
+      mayBeKilled,
     };
     return { head, pieces: pickles.flat() };
   }

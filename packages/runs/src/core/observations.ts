@@ -55,6 +55,8 @@ export class Observations {
   readonly outputs = new Map<string, OutputHistory>();
   /** Files that some attempt has read. */
   readonly opened = new Set<string>();
+  /** The revisions in which attempts were stopped before they could tell which code they had run. */
+  readonly unfinishedRevisions = new Set<number>();
   readonly versions = new Set<string>();
   readonly #sharedLists = new Map<string, readonly Dependency[]>();
   readonly #persistentByProcess = new Map<string, Dependency[]>();
@@ -90,6 +92,7 @@ export class Observations {
       if (!this.#commonKeys.has(key)) addTo(this.common, revision, entry);
       this.#commonKeys.add(key);
     }
+    if (line.isUnfinished) this.unfinishedRevisions.add(revision);
     for (const use of line.uses ?? none) addTo(this.uses, revision, use);
     const attempt: Attempt = {
       id,

@@ -39,6 +39,8 @@ export interface StartLine extends CallRef {
 export interface AttemptLine extends CallRef {
   readonly state: "succeeded" | "failed";
   readonly cwd: string;
+  /** Set if the call was still running. It may have changed its outputs since, and its `uses` are unknown. */
+  readonly isUnfinished?: true;
   /** When the states of the outputs were taken. Lines of earlier releases lack it. */
   readonly t: number;
   readonly used?: readonly Dependency[];

@@ -6,6 +6,10 @@ import { folderOf, typeOf } from "./file-names.js";
 import type { Attempt, Observations, OutputHistory } from "./observations.js";
 import { wholeRun } from "./observed-lines.js";
 
+/** Each start of a call may replace the checkpoint that it has read, which therefore came from an earlier one. */
+const isLaterStart = (one: Attempt, other: Attempt): boolean =>
+  one.id === other.id && one.revision === other.revision && one.endedMs > other.endedMs;
+
 export class RunOutputs {
   readonly #outputs: Observations["outputs"];
   readonly #isActive: (id: number) => boolean;
@@ -74,6 +78,7 @@ export class RunOutputs {
     const writers = history.writers
       .filter(({ attempt }) => attempt.id !== wholeRun && attempt !== reader)
       .filter(({ attempt }) => attempt.revision <= (reader?.revision ?? Infinity))
+      .filter(({ attempt }) => reader === undefined || !isLaterStart(attempt, reader))
       .sort(
         (a, b) => a.attempt.revision - b.attempt.revision || a.attempt.endedMs - b.attempt.endedMs,
       );

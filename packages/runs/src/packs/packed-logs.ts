@@ -52,7 +52,9 @@ const mergedLogNotes = JSON.stringify({ whole: true });
 
 function isAttemptHeading(data: Buffer): boolean {
   const text = data.toString();
-  return text === attemptHeading(Number(/\d+/.exec(text)?.[0]));
+  return (
+    /^--- start \d+ ---\n$/.test(text) || text === attemptHeading(Number(/\d+/.exec(text)?.[0]))
+  );
 }
 
 export class PackedLogs {

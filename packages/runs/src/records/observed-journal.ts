@@ -6,8 +6,10 @@ import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { makeSubfolder, namesIn, readTextNow } from "@acme/runtime/files";
 import { type Dependency, moveDependency } from "../core/dependency.js";
+import { absentFile } from "../core/file-versions.js";
 import { Observations } from "../core/observations.js";
-import type { ObservedLine } from "../core/observed-lines.js";
+import type { ObservedLine, Output } from "../core/observed-lines.js";
+import { stampOf } from "../files/file-stamp.js";
 import { rerunLimits } from "../limits.js";
 import { convertLines, type EarlierLine, isEarlierLine } from "./earlier-observations.js";
 import type { Move } from "./project-move.js";
@@ -37,7 +39,7 @@ export async function readObservations(
       try {
         const line = text === "" ? undefined : parseLine(text);
         if (line && isEarlierLine(line)) earlierLines.push(line);
-        else if (line) observations.add(relocateLine(line, moveFrom));
+        else if (line) observations.add(withLastStates(relocateLine(line, moveFrom)));
       } catch {
         // Skip a partial line from a crash. Its result was never published.
       }
@@ -57,6 +59,17 @@ function parseLine(text: string): ObservedLine | EarlierLine {
   const line = JSON.parse(text) as ObservedLine;
   if (Number.isSafeInteger(line.i) && isNonNegativeInteger(line.revision)) return line;
   throw new SyntaxError("the line has no valid call number or revision");
+}
+
+/** A call that was killed could not record how it left its outputs, so they count as it left them. */
+function withLastStates(line: ObservedLine): ObservedLine {
+  if (!("cwd" in line) || !line.isUnfinished) return line;
+  const outputs = (line.outputs ?? []).map(([path, how, stamp]): Output => {
+    if (how === "folder") return [path, how, stamp];
+    const now = stampOf(path);
+    return [path, how === "removed" && now ? "made" : how, now ?? absentFile];
+  });
+  return { ...line, outputs };
 }
 
 function relocateLine(

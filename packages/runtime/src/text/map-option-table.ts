@@ -281,6 +281,13 @@ const failures = {
     python: "retries",
     kept: true,
   },
+  checkpoints: {
+    flag: "--checkpoints",
+    help: "calls continue from their own files in further jobs",
+    python: "checkpoints",
+    check: "boolean",
+    kept: true,
+  },
   timeLimitMs: {
     flag: "--time-limit <seconds>",
     help: "time limit for each attempt of a call, or a {column}",

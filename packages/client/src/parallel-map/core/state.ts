@@ -196,8 +196,12 @@ export interface RetryRules {
   readonly memoryFactor: number;
 }
 
-/** Errors that are not retried, because the function would return the same invalid result. */
-const nonRetryableCodes: ReadonlySet<string> = new Set(["RESULT_SHAPE", "RESULT_VALUE"]);
+/** Errors that are not retried, because the call would fail in the same way. */
+const nonRetryableCodes: ReadonlySet<string> = new Set([
+  "RESULT_SHAPE",
+  "RESULT_VALUE",
+  "CALL_NOT_CONTINUED",
+]);
 
 /** Whether a retry could succeed after an error with this code. */
 export const isRetryable = (code: string | null): boolean =>

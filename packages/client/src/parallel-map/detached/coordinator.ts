@@ -32,7 +32,7 @@ import {
 import { getRunJobs, lastErrorOutput } from "../status/status.js";
 import { abandonReason, hasSuccessor, isPermanent, shouldExit } from "./core/handover.js";
 import { type CoordinatorOrigin, exitCodes } from "./job-place.js";
-import { commonJobSettings, print } from "./keepers.js";
+import { commonJobSettings, countLaterStarts, print } from "./keepers.js";
 import { ProgressRecord } from "./progress-record.js";
 
 /** @internal */
@@ -62,6 +62,7 @@ class RunCoordinator {
   /** Whether the worker in this coordinator's job is running. */
   #hasWorker = true;
   #isSupervised = false;
+  #laterStarts = { count: 0, atMs: Number.NEGATIVE_INFINITY };
 
   constructor(run: DetachRequest, owner: Ownership, origin: CoordinatorOrigin) {
     this.#run = run;
@@ -308,11 +309,17 @@ class RunCoordinator {
       ownJob: this.#origin.job,
       predecessor: pid === undefined ? undefined : { job, hasWorker },
       isSupervised: () => this.#isSupervised,
-      endedCalls: () => this.#progress.ended,
+      endedCalls: () => this.#progress.ended + this.#countLaterStarts(),
       exitIfDisplaced: () => this.#exitIfDisplaced(),
       maySubmit: () => !this.#isHandingOver && pendingOutcome(this.#run) === undefined,
       onDemand: (cluster, demand) => this.#recordDemand(cluster, demand),
     };
+  }
+
+  #countLaterStarts(): number {
+    if (performance.now() - this.#laterStarts.atMs >= detachLimits.minQueryMs)
+      this.#laterStarts = { count: countLaterStarts(this.#run), atMs: performance.now() };
+    return this.#laterStarts.count;
   }
 
   #recordDemand(cluster: string, demand: JobDemand): void {

@@ -1,6 +1,8 @@
 // Helpers for the processes of a detached run that submit jobs: the `JobKeeper` settings that they pass to
 // clusters, and logging.
+
 import { appendFileSync } from "node:fs";
+import { laterStarts, startsFolder } from "@acme/calls";
 import { standardError } from "@acme/runtime";
 import type { JobKeeper } from "../../kept-cluster.js";
 import {
@@ -56,3 +58,7 @@ export const createSubmitKeeper = (
   endedCalls: () => endedCalls,
   exitIfDisplaced: () => {},
 });
+
+/** A call that continues from its checkpoints shows that jobs work, just as a call that ends does. */
+export const countLaterStarts = ({ options, records }: DetachRequest): number =>
+  options.checkpoints ? laterStarts(startsFolder(records)).length : 0;

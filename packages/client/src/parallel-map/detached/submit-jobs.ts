@@ -12,7 +12,7 @@ import {
   type RunProgress,
   writeJson,
 } from "../status/records.js";
-import { createSubmitKeeper, launcherArgs } from "./keepers.js";
+import { countLaterStarts, createSubmitKeeper, launcherArgs } from "./keepers.js";
 
 /** Estimates the memory that a job needs for its launcher and a coordinator, based on measured peaks. */
 export function coordinatorBytes(calls: number, inputBytes: number): number {
@@ -36,7 +36,7 @@ export async function submitFirstJobs(
 ): Promise<readonly RunJob[]> {
   const demands: Record<string, JobDemand> = {};
   const keeper = createSubmitKeeper(run, {
-    endedCalls: done,
+    endedCalls: done + countLaterStarts(run),
     maySubmit: () => true,
     onDemand: (cluster, demand) => {
       demands[cluster] = demand;

@@ -32,7 +32,7 @@ import {
   stepSupervisor,
 } from "./core/supervisor.js";
 import { type CoordinatorOrigin, exitCodes } from "./job-place.js";
-import { appendToLog, createSubmitKeeper, print } from "./keepers.js";
+import { appendToLog, countLaterStarts, createSubmitKeeper, print } from "./keepers.js";
 
 /** @internal */
 export async function supervise(run: DetachRequest): Promise<void> {
@@ -150,7 +150,7 @@ async function replenish(
   try {
     const { done, failed } = readProgress(run);
     const keeper = createSubmitKeeper(run, {
-      endedCalls: done + failed,
+      endedCalls: done + failed + countLaterStarts(run),
       maySubmit: () => !hasEnded(run) && pendingOutcome(run) === undefined,
       onDemand: (_, demand) => {
         obstacle = demand.obstacle;

@@ -43,6 +43,7 @@ import { memorySetting } from "../options/per-call-options.js";
 import { adaptErrorToFrontend, showWarningsHint, warningsLogHint } from "../report/advice.js";
 import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { CallUsages } from "../report/call-usages.js";
+import { watchStarts } from "../report/continued-calls.js";
 import { requestAdvice } from "../report/request-advice.js";
 import type { RunPrinter } from "../report/run-printer.js";
 import type { MapReportBuilder } from "../report/run-report.js";
@@ -181,6 +182,7 @@ export class CallDispatcher {
     const shouldValidate = process.env.ACME_VALIDATE === "1";
     const cancel = () => this.#loop?.post({ type: "cancel" });
     const unwatch = task.scripts && this.#watchEdits(task.scripts);
+    const unwatchStarts = watchStarts(this.#definition, this.#folder, this.#printer);
     try {
       return await new Promise<MapEnd>((resolve, reject) => {
         const sender = this.#createSender(task, client, reject);
@@ -216,6 +218,7 @@ export class CallDispatcher {
     } finally {
       signal.removeEventListener("abort", cancel);
       unwatch?.();
+      unwatchStarts?.();
       this.#folder?.setWaitReason(this.#stopError?.message);
       this.#loop?.stop();
       await this.#sender?.close();

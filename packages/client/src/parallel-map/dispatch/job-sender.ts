@@ -75,7 +75,8 @@ export class JobSender implements CallSender {
     const listenerFor = this.#listenerFor.bind(this);
     const parts = { definition, task, done, batches: this.#batches, listenerFor };
     this.#pools = new JobPools(client, parts, listener);
-    if (path !== undefined) void this.#watchJobEnds(path).catch(noop);
+    if (path !== undefined && !definition.options.checkpoints)
+      void this.#watchJobEnds(path).catch(noop);
   }
 
   #listenerFor(client: Client, jobs: BatchJobs): SenderListener {
@@ -187,7 +188,8 @@ export class JobSender implements CallSender {
     const startedMs = Date.now() - ranMs;
     const end = await jobs.endOf(worker);
     if (end?.limit === "memory" && isAlone) this.#reportKill(batch, jobs, worker);
-    if (end?.limit !== "time") return;
+    // The workers decide whether a call with checkpoints goes on.
+    if (end?.limit !== "time" || this.#definition.options.checkpoints) return;
     const { isFinal } = this.#recordCutoff(batch, worker, startedMs, end);
     if (isFinal) this.#reportKill(batch, jobs, worker, end.walltimeMs);
   }
@@ -280,7 +282,8 @@ export class JobSender implements CallSender {
     const text: Wording = (spell) =>
       isTimeLimit
         ? `the call was killed at the time limit of its job, ${formatWalltime(walltimeMs / 1_000)}: ` +
-          `raise ${spell("walltime")}, or ${spell("maxWalltime")} for such calls alone`
+          `raise ${spell("walltime")}, or ${spell("maxWalltime")} for such calls alone; if it continues ` +
+          `from its own files, give ${spell("checkpoints: true", "--checkpoints")}`
         : `the call was killed for using more memory than ${bytes ? sizeText(bytes) : "its job had"}: ` +
           `raise ${memorySetting(this.#definition.inputs, index, spell)}, or ${spell("maxMem")} for such calls alone`;
     const fault = toFault(new CallKilledError(isTimeLimit ? "time" : "memory", text), worker);

@@ -40,6 +40,7 @@ import {
   withFirstArgument,
 } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
+import { ArgumentError } from "../../errors.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { wrapForTeam } from "../../mpi/pack-for-team.js";
 import { getPythonInfo } from "../../python/python-function.js";
@@ -188,6 +189,7 @@ export async function buildMapTask(
     ...(!isUnmeasured && { measures: isFunction ? "thread" : "process" }),
     ...(scripts && { scripts }),
     ...(definition.coordinator && { notesBegun: true }),
+    checkpoints: continuesCalls(definition, isOnDask),
     ...(folder && { watch: folder.files.rules }),
     ...(files && !isOnDask && { declared: { ...files, folder: cwd } }),
     ...(!isHere && !isOnDask && !commandSpec(fn)?.script && { program }),
@@ -230,6 +232,16 @@ export async function buildMapTask(
   // Use a separate prefix: the scheduler estimates durations by prefix, and storing and calling take
   // different times.
   return { ...common, prefix: internalKey(`store_${prefix}`), shared: [], python };
+}
+
+/** @throws ArgumentError if the calls should continue from their checkpoints, but cannot */
+function continuesCalls({ options, isHere }: MapDefinition, isOnDask: boolean): boolean {
+  if (!options.checkpoints || isHere) return false;
+  if (!isOnDask) return true;
+  throw new ArgumentError(
+    (spell) =>
+      `${spell("checkpoints")} does not work on Dask's workers: give ${spell("python: true", "--python python3")}`,
+  );
 }
 
 function buildContextRules(

@@ -67,6 +67,11 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
   readonly onError?: E | undefined;
   /** Number of times to retry a failed call, or a retry policy; default 0. */
   readonly retries?: number | RetryOptions | undefined;
+  /**
+   * Whether calls continue from their own files. A call whose job ends then starts again in another job, without
+   * using `retries`, for as long as it makes progress; default false.
+   */
+  readonly checkpoints?: boolean | undefined;
   /** Time limit for each attempt of a call, in milliseconds of run time; default: none. */
   readonly timeLimitMs?: number | undefined;
   /** Milliseconds between SIGTERM and SIGKILL for a `command()` and its leftover child processes; default 5,000. */
@@ -425,8 +430,15 @@ export function mapRules(options: ComputeMapOptions): MapRules {
       (spell) => `${spell("timeLimitMs")} is ${spell(text, text, rangeMessage("seconds", 1000))}`,
     );
   }
+  if (options.checkpoints && !writesFiles(options.output ?? "files")) {
+    throw new ArgumentError(
+      (spell) =>
+        `${spell("checkpoints")} needs a run folder, in which starts are recorded: leave out ${spell("output")}`,
+    );
+  }
   return {
     onError,
+    ...(options.checkpoints && { neverBatch: true }),
     maxInFlight: options.maxInFlight ?? null,
     parallelism: options.parallelism ?? null,
     retries: retryRules(options.retries ?? 0),

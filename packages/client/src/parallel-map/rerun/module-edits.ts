@@ -75,7 +75,10 @@ export class ModuleEdits {
     const isRecorded = uses.some(([path]) => path === (mainPath ?? path));
     if (getPythonInfo(map.fn) !== undefined && !isRecorded) return undefined;
     // A process that was not observed may have run any function.
-    const hasGaps = record.revisions.get(revision)?.gap || observations.hasGaps(revision);
+    const hasGaps =
+      record.revisions.get(revision)?.gap ||
+      observations.hasGaps(revision) ||
+      observations.unfinishedRevisions.has(revision);
     return [
       ...uses,
       ...loaded.map(([path]): CodeUse => [path, "ran", ""]),

@@ -9,6 +9,7 @@ import { checkOptions, expectKind } from "@acme/protocol";
 import { fillPageTemplate, pageJson, type ResultsPage } from "@acme/protocol/dashboard";
 import {
   findRun,
+  firstOf,
   folderOf,
   holdsSeveral,
   openTable,
@@ -18,7 +19,7 @@ import {
   statOf,
   type WhichRun,
 } from "@acme/runs";
-import { shellQuote } from "@acme/runtime/text";
+import { callName, formatClock, shellQuote } from "@acme/runtime/text";
 import { ReportError } from "../../report.js";
 import { describeCalls, type RunDescription, warnedLines } from "../status/describe-run.js";
 import type { RunEnd } from "../status/records.js";
@@ -152,6 +153,7 @@ async function buildResultsPage(
     notes: [
       ...sampleNotes(table, keptRows, isFromPython),
       ...table.notes,
+      ...continuedNotes(run),
       ...otherNotes(causes.length, arrays),
       ...(repetitionsFit ? [] : ["There are too many settings to average their repetitions."]),
     ],
@@ -215,6 +217,15 @@ function sampleNotes(
       "the lowest and highest values of each result, of time and of memory. " +
       (isFromPython ? "table() returns all rows." : "acme results --table prints all rows."),
   ];
+}
+
+function continuedNotes({ continued, fromPython }: RunDescription): string[] {
+  const calls = continued.map(
+    (one) =>
+      `${callName(one, fromPython)} (${one.starts} starts, ${formatClock(Math.round(one.seconds))} in all)`,
+  );
+  const listed = firstOf(calls, ", ", reportLimits.causes);
+  return calls.length === 0 ? [] : [`Continued from checkpoints: ${listed}.`];
 }
 
 function otherNotes(causeCount: number, arrays: { shown: number; isCut: boolean }): string[] {

@@ -2,6 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { continuedCalls, startsFolder } from "@acme/calls";
 import { inspectFile } from "@acme/hdf5";
 import {
   type CallState,
@@ -60,7 +61,7 @@ export interface RunDescription {
   readonly missing: number | null;
   /** Number of results that were kept from an earlier version of the code, as with `acceptNewCode`. */
   readonly ofEarlierCode: number;
-  /** Total duration in seconds of the last attempt of every finished call. */
+  /** Total duration in seconds of the last attempt of every finished call, with all its starts. */
   readonly totalSeconds: number;
   /** The call that took longest, with its `taskId` if that differs from its index; null if none. */
   readonly slowest: {
@@ -70,6 +71,14 @@ export interface RunDescription {
     readonly arrayIndex?: number;
     readonly seconds: number;
   } | null;
+  /** The calls that have continued from their checkpoints, finished or not, with the time of all their starts. */
+  readonly continued: readonly {
+    readonly index: number;
+    readonly taskId?: number;
+    readonly arrayIndex?: number;
+    readonly starts: number;
+    readonly seconds: number;
+  }[];
   /** Number of results stored as `.msgpack` or `.pickle` files, which {@link readSerialized} reads. */
   readonly notHdf5: number;
   /** Fields of object results that the container holds; null if none, as while the run is in progress. */
@@ -182,6 +191,7 @@ export async function describeCalls(
     missing: calls === null ? null : calls - endedCount,
     ofEarlierCode: countOfEarlierCode(results, storedRun),
     ...summarizeDurations(callStates, identifyCall),
+    continued: describeContinued(storedRun, identifyCall),
     notHdf5: output === "files" || output === "packed" ? nonHdf5Results.length : 0,
     fields: fieldsIn(contents) ?? null,
     // Checking an owner on another machine needs write access, so this may fail in a read-only folder.
@@ -223,6 +233,16 @@ const makeCallIdentifier =
     ...otherTaskId(calls, index),
     ...(indices && { arrayIndex: indices[index] as number }),
   });
+
+function describeContinued(
+  { paths, calls }: StoredRun,
+  identifyCall: ReturnType<typeof makeCallIdentifier>,
+): RunDescription["continued"] {
+  return continuedCalls(startsFolder(paths.records)).flatMap(({ taskId, starts, ms }) => {
+    const index = calls.ids?.indexOf(taskId) ?? taskId;
+    return index < 0 ? [] : { ...identifyCall(index), starts, seconds: ms / 1_000 };
+  });
+}
 
 async function resourceAdvice(
   { journal, storedRun }: RunState,

@@ -1,0 +1,212 @@
+// One start of a call that continues from its checkpoints. It may be killed at any moment, so it records what
+// the call uses and writes while that runs. Later starts and the run's next plan both need those records.
+import { hostname } from "node:os";
+import { isAcmeError } from "@acme/protocol";
+import { isLog } from "@acme/runs/write";
+import { deferred } from "@acme/runtime";
+import { runningTask } from "@acme/runtime/task";
+import { orElse } from "@acme/runtime/values";
+import { CallNotContinuedError, StaleOutputError } from "../errors.js";
+import type { CallsReport } from "../map/calls-report.js";
+import type { CurrentCall } from "../map/current-call.js";
+import { nodeRecorder } from "../observe/node-records.js";
+import type { CallRecords, ContinuedCall } from "../task-context.js";
+import {
+  type JobTime,
+  openSeries,
+  refusalOf,
+  type StartRecord,
+  totalMs,
+} from "./core/start-rules.js";
+import { startLimits } from "./limits.js";
+import type { StartFile } from "./start-files.js";
+import { StartWarning } from "./start-warning.js";
+import { digestOf, type Turn } from "./take-turn.js";
+
+/** The records of one process of a call, as last read. */
+interface Source {
+  read: (() => CallRecords) | undefined;
+  records: CallRecords | undefined;
+}
+
+export class CallStart implements ContinuedCall {
+  readonly warning: StartWarning;
+  readonly #file: StartFile;
+  readonly #series: readonly StartRecord[];
+  readonly #isFirst: boolean;
+  readonly #startMs = Date.now();
+  readonly #task = runningTask();
+  readonly #sources: Source[] = [];
+  readonly #written = new Set<string>();
+  /** Rejected to end the call's part of this start, if its function will never return. */
+  readonly #abandoned = deferred<never>();
+  #call: CurrentCall | undefined;
+  #jobTime: JobTime | undefined;
+  #staleError: StaleOutputError | undefined;
+  #hasBegun = false;
+  #hasNews = true;
+  #isObserved = false;
+  #recordingMs = 0;
+  #checkedMs = Date.now();
+
+  constructor({ file, earlier }: Turn, revision: number, jobTime: JobTime | undefined) {
+    this.#file = file;
+    this.#series = openSeries(earlier, revision);
+    this.#isFirst = earlier.length === 0;
+    this.#jobTime = jobTime;
+    this.#abandoned.promise.catch(() => {});
+    this.warning = new StartWarning(this.#startMs, () => {
+      const error = new Error("the call has exited after the warning");
+      this.#abandoned.reject(error);
+      this.#task?.reschedule?.();
+      throw error;
+    });
+    const job = process.env.SLURM_JOB_ID;
+    file.add({
+      revision,
+      startMs: this.#startMs,
+      host: hostname(),
+      pid: process.pid,
+      job,
+      jobTime,
+    });
+  }
+
+  get isLater(): boolean {
+    return this.#series.length > 0;
+  }
+
+  /**
+   * Runs the call, unless its earlier starts speak against that.
+   *
+   * @throws CallNotContinuedError, StaleOutputError; the error that moves the task to another worker
+   */
+  async run(call: CurrentCall, invoke: () => unknown): Promise<unknown> {
+    this.#call = call;
+    this.#unrecorded(() => this.#begin(call));
+    const recorder = call.files?.recorder;
+    recorder?.onRecord(() => this.#record({ hasNews: true }));
+    const timer = setInterval(() => void this.#tick().catch(() => {}), startLimits.tickMs);
+    this.#hasBegun = true;
+    try {
+      return await Promise.race([invoke(), this.#abandoned.promise]);
+    } catch (error) {
+      // A batch script has found its job too short, and has not run.
+      if (isAcmeError(error, "RESCHEDULE") && this.#sources.length === 0) this.#hasBegun = false;
+      throw error;
+    } finally {
+      clearInterval(timer);
+      recorder?.onRecord(undefined);
+      this.#record({ isLast: true });
+      this.#call = undefined;
+      this.#throwIfVoid();
+    }
+  }
+
+  #throwIfVoid(): void {
+    if (this.#staleError !== undefined) throw this.#staleError;
+    if (this.warning.isGiven) this.#task?.reschedule?.();
+  }
+
+  #begin(call: CurrentCall): void {
+    const series = this.#series;
+    const stale = series.at(-1)?.stale;
+    if (stale !== undefined) throw new StaleOutputError(stale.paths, stale.reason);
+    const declared = call.files?.declaredFiles() ?? [];
+    const found = digestOf([...series.flatMap(({ written }) => written), ...declared]);
+    const refusal = refusalOf(series, found);
+    if (refusal !== undefined)
+      throw new CallNotContinuedError(refusal, series.length, totalMs(series));
+    this.#file.add({ found });
+    if (series.length > 0) call.beginLog(`--- start ${series.length + 1} ---\n`);
+  }
+
+  follow(pid: number | undefined, read: () => CallRecords): () => void {
+    const source: Source = { read, records: undefined };
+    this.#sources.push(source);
+    if (pid !== undefined) this.warning.pids.add(pid);
+    return () => {
+      this.#unrecorded(() => this.#read(source));
+      source.read = undefined;
+      if (pid !== undefined) this.warning.pids.delete(pid);
+    };
+  }
+
+  /** Python erases its records when it answers, so fewer records than before are no news. */
+  #read(source: Source): void {
+    const records = source.read?.();
+    if (records === undefined || records.text.length <= (source.records?.text.length ?? -1)) return;
+    source.records = records;
+    this.#hasNews = true;
+  }
+
+  async #tick(): Promise<void> {
+    this.#record({});
+    if (Date.now() - this.#checkedMs >= startLimits.beatMs) {
+      this.#checkedMs = Date.now();
+      if (this.#unrecorded(() => this.#file.isSuperseded)) {
+        this.warning.give();
+        this.#call?.abort(new Error("another start has taken over"));
+      }
+    }
+    const jobTime = await this.warning.giveIfDue();
+    if (this.#call === undefined || jobTime === this.#jobTime) return;
+    this.#jobTime = jobTime;
+    this.#file.add({ jobTime });
+  }
+
+  #record({ isLast = false, hasNews = false }): void {
+    this.#hasNews ||= hasNews;
+    const { recordingMs, recordingShare } = startLimits;
+    const beforeMs = Date.now();
+    const allowedMs = recordingMs + recordingShare * (beforeMs - this.#startMs);
+    if (!isLast && this.#recordingMs > allowedMs) return;
+    // A full disk must not fail the call. The next tick tries again.
+    orElse(() => this.#unrecorded(() => this.#writeRecords()), undefined);
+    this.#recordingMs += Date.now() - beforeMs;
+  }
+
+  #writeRecords(): void {
+    for (const source of this.#sources) this.#read(source);
+    if (!this.#hasNews) return;
+    const all = this.#sources.flatMap(({ records }) => records ?? []);
+    const soFar = this.#call?.files?.recordSoFar(all);
+    if (soFar === undefined) return;
+    const { isObserved, stale } = soFar;
+    const written = soFar.written.filter((path) => !isLog(path) && !this.#written.has(path));
+    if (written.length > 0 || isObserved !== this.#isObserved || stale !== undefined)
+      this.#file.add({ written: written.slice(-startLimits.comparedFiles), isObserved, stale });
+    for (const path of written) this.#written.add(path);
+    this.#isObserved = isObserved;
+    this.#hasNews = false;
+    if (stale === undefined) return;
+    this.#staleError ??= new StaleOutputError(stale.paths, stale.reason);
+    this.#call?.abort(this.#staleError);
+  }
+
+  #unrecorded<T>(work: () => T): T {
+    const recorder = nodeRecorder();
+    return recorder === undefined ? work() : recorder.unrecorded(work);
+  }
+
+  /** Ends a start that has an outcome. Returns its report, with the time of all starts. */
+  async finish(report: CallsReport): Promise<CallsReport> {
+    // Most calls need one start, and should not cost a file for good.
+    await this.#file.close(this.#isFirst ? undefined : "finished");
+    if (this.#series.length === 0) return report;
+    const earlierMs = totalMs(this.#series);
+    return {
+      ...report,
+      durationsMs: report.durationsMs.map((ms) => ms + earlierMs),
+      // The CPU time of killed starts is unknown, and that of the last one alone would look like idling.
+      usages: (report.usages ?? []).map((usage) =>
+        usage === null || usage === "found" ? usage : { ...usage, cpuMs: undefined },
+      ),
+    };
+  }
+
+  /** Ends a start that has no outcome. */
+  stop(): Promise<void> {
+    return this.#file.close(this.#hasBegun ? "stopped" : undefined);
+  }
+}

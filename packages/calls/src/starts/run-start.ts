@@ -1,0 +1,35 @@
+// Runs the task of a call that continues from its checkpoints, as one of that call's starts.
+import { dirname } from "node:path";
+import { isAcmeError } from "@acme/protocol";
+import { runningTask } from "@acme/runtime/task";
+import { programLimits } from "../command/command-errors.js";
+import type { CallsReport } from "../map/calls-report.js";
+import type { CallJob, SentCalls } from "../map/make-calls.js";
+import { CallStart } from "./call-start.js";
+import { jobTime } from "./job-clock.js";
+import { startsFolder } from "./start-files.js";
+import { takeTurn } from "./take-turn.js";
+
+/** @param sent - has one call */
+export async function runAsStart<Job extends CallJob>(
+  job: Job,
+  sent: SentCalls,
+  run: (job: Job) => Promise<CallsReport>,
+): Promise<CallsReport> {
+  const { watch, context } = job;
+  const id = sent.rows[0]?.[0];
+  if (watch === undefined || context === undefined || id === undefined) return run(job);
+  const graceMs = context.gracePeriodMs ?? programLimits.gracePeriodMs;
+  const time = await jobTime();
+  const turn = await takeTurn(startsFolder(dirname(watch.folder)), id, graceMs);
+  let start: CallStart | undefined;
+  try {
+    start = new CallStart(turn, watch.revision, time);
+    return await start.finish(await run({ ...job, context: { ...context, start } }));
+  } catch (error) {
+    await (start?.stop() ?? turn.file.close());
+    // The map would count the interruption, whereas these calls go on for as long as they make progress.
+    if (isAcmeError(error, "CALL_INTERRUPTED")) runningTask()?.reschedule?.();
+    throw error;
+  }
+}

@@ -1,0 +1,69 @@
+// Sends SIGUSR1 to a call that handles it, shortly before its job's time limit.
+import { isMainThread } from "node:worker_threads";
+import { runningTask } from "@acme/runtime/task";
+import { orElse } from "@acme/runtime/values";
+import { type JobTime, warningAtMs } from "./core/start-rules.js";
+import { jobTime } from "./job-clock.js";
+import { startLimits } from "./limits.js";
+import { handlersBelow } from "./signal-handlers.js";
+
+/** An executor that is a process listens to the signal itself. */
+const ownListeners = isMainThread ? 1 : 0;
+
+export class StartWarning {
+  /** Once this is set, nothing that the call returns or throws is its outcome. */
+  isGiven = false;
+  /** The processes that the call is running. */
+  readonly pids = new Set<number>();
+  /** Set if a batch script has a `--signal` of its own, which is then the only warning. */
+  scriptSignal: "to-script" | { readonly stepLeadMs: number } | undefined;
+  readonly #startMs: number;
+  readonly #task = runningTask();
+  readonly #onExit: () => never;
+  #isConfirmed = false;
+
+  /** @param onExit - replaces `process.exit` after the warning, which would count as a crash */
+  constructor(startMs: number, onExit: () => never) {
+    this.#startMs = startMs;
+    this.#onExit = onExit;
+  }
+
+  /** Notes that the call is warned. Its worker takes no more calls, so the next start gets another job. */
+  give(): void {
+    this.isGiven = true;
+    this.#task?.retireWorker?.();
+  }
+
+  /** Call this repeatedly, since a call may set its handler late. Returns the job's time. */
+  async giveIfDue(): Promise<JobTime | undefined> {
+    let job = await jobTime();
+    if (this.#isDue(job) && !this.#isConfirmed) job = await jobTime(startLimits.beatMs);
+    this.#isConfirmed = this.#isDue(job);
+    if (this.#isConfirmed) this.#send();
+    return job;
+  }
+
+  #isDue(job: JobTime | undefined): boolean {
+    const signal = this.scriptSignal;
+    if (job === undefined || this.isGiven || signal === "to-script") return false;
+    const leadMs = signal && signal.stepLeadMs + startLimits.earlySignalMs;
+    return Date.now() >= warningAtMs(this.#startMs, job, leadMs);
+  }
+
+  #send(): void {
+    // SLURM signals the steps itself, and nobody can tell whether it has.
+    if (this.scriptSignal !== undefined) {
+      this.give();
+      return;
+    }
+    const pids = [...this.pids].flatMap(handlersBelow);
+    const listeners = process.listeners("SIGUSR1").slice(ownListeners);
+    if (pids.length + listeners.length === 0) return;
+    this.give();
+    for (const pid of pids) orElse(() => process.kill(pid, "SIGUSR1"), false);
+    if (listeners.length === 0) return;
+    process.exit = this.#onExit;
+    // Threads get no signals.
+    process.emit("SIGUSR1", "SIGUSR1");
+  }
+}
