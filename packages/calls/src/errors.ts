@@ -44,6 +44,7 @@ export class CallInterruptedError extends AcmeError {
 /** Thrown instead of starting a call with `checkpoints` again: it makes no progress, or has had too many starts. */
 export class CallNotContinuedError extends AcmeError {
   readonly code = "CALL_NOT_CONTINUED";
+  /** Which of the two it is. */
   readonly reason: "no-progress" | "too-many";
   /** The number of its starts. */
   readonly starts: number;

@@ -52,8 +52,7 @@ type ReconcilerView = Pick<Reconciler, "serveMap" | "reportRunning">;
 
 export class MapBatchJobs implements BatchJobs {
   readonly memoryBytes: number | undefined;
-  readonly #failedStart = deferred<string>();
-  readonly failedStart = this.#failedStart.promise;
+  #failedStart = deferred<string>();
   readonly #cluster: ClusterView;
   #bounds: AdaptOptions | undefined;
   /** Why the cluster submits no more jobs. Those that it has may still finish the map. */
@@ -78,6 +77,10 @@ export class MapBatchJobs implements BatchJobs {
     const { memoryBytes, processes } = parts.job;
     this.memoryBytes = memoryBytes === null ? undefined : Math.floor(memoryBytes / processes);
     cluster.on("event", (event) => this.#onClusterEvent(event));
+  }
+
+  get failedStart(): Promise<string> {
+    return this.#failedStart.promise;
   }
 
   get workers(): number {
@@ -111,6 +114,9 @@ export class MapBatchJobs implements BatchJobs {
       this.#bounds?.maximum ?? this.#cluster.nWorkers,
       mapWorkerCount(request) ?? 1,
     );
+    // The next map gets a new chance.
+    if (this.#stopReason !== undefined) this.#failedStart = deferred();
+    this.#stopReason = undefined;
     const intervalMs = 1_000;
     const waitCount = Math.ceil(idleMs / intervalMs);
     this.#bounds = { maximum, intervalMs, waitCount, patienceMs: idleMs };

@@ -41,6 +41,7 @@ NAMES: dict[str, str] = {
     "coordinator_options": "coordinatorOptions",
     "on_error": "onError",
     "retries": "retries",
+    "checkpoints": "checkpoints",
     "time_limit": "timeLimitMs",
     "grace_period": "gracePeriodMs",
     "max_mem": "maxMem",

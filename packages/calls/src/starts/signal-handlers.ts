@@ -1,11 +1,10 @@
 // Finds the processes of a call that handle SIGUSR1, which would kill any other.
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { constants } from "node:os";
-import { processStat } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
 
 /** These catch the signal whatever the user's code does: Node opens its debugger to all users, and R quits. */
-const runtimesWithOwnUse = /^(?:node|nodejs|MainThread|node-MainThread|R)$/;
+const runtimesWithOwnUse = /\/(?:node|nodejs|R)(?: \(deleted\))?$/;
 
 const readProc = (path: string): string => orElse(() => readFileSync(`/proc/${path}`, "utf8"), "");
 
@@ -24,7 +23,8 @@ const childrenOf = (pid: number): number[] =>
  * without /proc.
  */
 export function handlersBelow(pid: number): number[] {
-  const handles = catches(pid, "SIGUSR1") && !runtimesWithOwnUse.test(processStat(pid)?.name ?? "");
+  const executable = orElse(() => readlinkSync(`/proc/${pid}/exe`), "");
+  const handles = catches(pid, "SIGUSR1") && !runtimesWithOwnUse.test(executable);
   // A shell with a trap on EXIT catches every fatal signal, so a handler among its children is more telling.
   if (handles && !catches(pid, "SIGVTALRM")) return [pid];
   const below = childrenOf(pid).flatMap(handlersBelow);

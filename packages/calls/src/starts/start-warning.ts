@@ -57,13 +57,13 @@ export class StartWarning {
       return;
     }
     const pids = [...this.pids].flatMap(handlersBelow);
-    const listeners = process.listeners("SIGUSR1").slice(ownListeners);
+    const listeners = process.rawListeners("SIGUSR1").slice(ownListeners);
     if (pids.length + listeners.length === 0) return;
     this.give();
     for (const pid of pids) orElse(() => process.kill(pid, "SIGUSR1"), false);
     if (listeners.length === 0) return;
     process.exit = this.#onExit;
-    // Threads get no signals.
-    process.emit("SIGUSR1", "SIGUSR1");
+    // Threads get no signals. The latest listener comes first, since that of a finished call might exit.
+    for (const listener of listeners.reverse()) listener("SIGUSR1");
   }
 }

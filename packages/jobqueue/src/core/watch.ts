@@ -222,7 +222,7 @@ const isBlameless = ({ phase }: Slot, outcome: BatchOutcome | "lost" | null): bo
 
 const timeLimitText =
   "timeout, at its time limit. Running tasks were interrupted; one that takes longer than a job " +
-  "needs a longer walltime";
+  "needs a longer walltime, unless it continues from checkpoints";
 
 /** Whether a job hit its time limit. Also checks the time, since not all batch systems report the cause. */
 function isTimedOut(turn: StepContext, slot: Slot, outcome: BatchOutcome | "lost" | null): boolean {

@@ -73,7 +73,9 @@ export class JobPools {
       others.length === 0 ? (definition.options.nWorkers ?? 0) : this.first.jobs.workers;
     const pool = Promise.resolve(this.first);
     this.#entries.set("", { pool, started: this.first, limit, slots: 0 });
-    this.#waitForStartFailure(this.first, first.clusterRequest).then(listener.onFatal);
+    // A coordinator abandons its run by itself once its only cluster has given up.
+    if (others.length > 0 || definition.coordinator === undefined)
+      this.#waitForStartFailure(this.first, first.clusterRequest).then(listener.onFatal);
     if (others.length === 0) return;
     this.#setWorkerLimit(this.first.jobs, limit, undefined);
     for (const group of others) {

@@ -1,7 +1,7 @@
 // Which calls are too long for any job, and which only began too late in theirs.
 import { expect, it } from "vitest";
 import type { RunJob } from "../../kept-cluster.js";
-import { assessCutoff, isNearEnd, outcomeAtJobEnd } from "./time-limit-cuts.js";
+import { assessCutoff, countAsAttempt, isNearEnd, outcomeAtJobEnd } from "./time-limit-cuts.js";
 
 const minute = 60_000;
 const jobOf = (walltimeMs: number) => ({ job: "7_0", startMs: 0, endMs: walltimeMs, walltimeMs });
@@ -32,6 +32,15 @@ it("gives a call that began late further jobs, with more allowance each time", (
   const second = assessCutoff(assessCutoff(first, began("a"), job), began("b"), job);
   const third = assessCutoff(second, began("c"), job);
   expect([first, second, third].map(({ isFinal }) => isFinal)).toEqual([false, false, true]);
+});
+
+it("counts a cutoff as one attempt, and the next only in another job", () => {
+  const job = jobOf(minute);
+  const began = (worker: string) => ({ worker, startedMs: 1_000 });
+  const counted = countAsAttempt(assessCutoff(undefined, began("a"), job));
+  expect(assessCutoff(counted, began("a"), job)).toMatchObject({ isFinal: false, lostAttempts: 1 });
+  const next = assessCutoff(counted, began("b"), job);
+  expect([next.isFinal, countAsAttempt(next).lostAttempts]).toEqual([true, 2]);
 });
 
 it.each([
