@@ -21,7 +21,7 @@ HERE = Path(__file__).parent
 def measure(tool: str) -> tuple[str, str]:
     """Returns the call's result, and the tool's row of the table."""
     folder = Path(tempfile.mkdtemp(prefix=f"{tool}-", dir=sys.argv[1]))
-    program = HERE / f"with_{tool}.py"
+    program = HERE / f"with-{tool}.py"
     for file in (program, HERE / "work.py"):
         shutil.copy(file, folder)
     began = time.time()

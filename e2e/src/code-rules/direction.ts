@@ -128,7 +128,7 @@ export function findDirectionOffences(packages: readonly Package[]): string[] {
 
 /** The folders of a topic, such that each imports only from those before it. */
 export const folderOrders: Readonly<Record<string, readonly string[]>> = {
-  "packages/calls/src": ["observe", "command", "python", "map"],
+  "packages/calls/src": ["observe", "command", "python", "starts", "map"],
   "packages/runs/src": [
     "core",
     "files",

@@ -1,6 +1,6 @@
 // Detached calls that outlast their jobs of one minute, which is SLURM's lowest limit. The tests mostly wait, so
 // they run side by side.
-import { afterAll, expect, it, type TestContext } from "vitest";
+import { afterAll, expect, it, type TestContext, vi } from "vitest";
 import { type SlurmFarm, slurmFarm } from "../slurm/farm.js";
 import { farmShell, UserFolder } from "../slurm/login-shell.js";
 
@@ -44,8 +44,8 @@ async function submit(context: TestContext, name: string, options = "--job-optio
 const jobsOf = (folder: UserFolder) => folder.run("touch jobs.log; uniq jobs.log");
 
 async function awaitStart(folder: UserFolder, count: number): Promise<void> {
-  const starts = async () => (await jobsOf(folder)).length;
-  await expect.poll(starts, { timeout: 300_000, interval: 1_000 }).toBeGreaterThanOrEqual(count);
+  const hasStarted = async () => (await jobsOf(folder)).length >= count;
+  await vi.waitUntil(hasStarted, { timeout: 300_000, interval: 1_000 });
 }
 
 async function expectLoopsValue(folder: UserFolder, leastStarts: number): Promise<void> {

@@ -1,8 +1,7 @@
 // The errors with which a worker ends a call, whatever kind of function it runs.
 import { AcmeError, isAcmeError } from "@acme/protocol";
 import { formatClock } from "@acme/runtime/text";
-import { callLimits } from "./limits.js";
-import { startLimits } from "./starts/limits.js";
+import { callLimits, startLimits } from "./limits.js";
 
 /** Thrown when a call exceeds its `timeLimitMs`. */
 export class CallTimeoutError extends AcmeError {

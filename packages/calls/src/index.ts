@@ -54,7 +54,13 @@ export {
   StaleOutputError,
   VariableLostError,
 } from "./errors.js";
-export { callLimits, observerLimits, pythonProcessLimits, scriptLimits } from "./limits.js";
+export {
+  callLimits,
+  observerLimits,
+  pythonProcessLimits,
+  scriptLimits,
+  startLimits,
+} from "./limits.js";
 export { awaitResult } from "./map/call-once.js";
 export { commandLine, filesNamedBy, pathsIn } from "./map/call-paths.js";
 export {
@@ -83,7 +89,6 @@ export type { PythonResult } from "./python/python-result.js";
 export { callEnvironment, type PythonSpec, type SpareSpec } from "./python/python-spec.js";
 export { callPython, renewPython, startPython } from "./python/run-python.js";
 export { seed31Of, seedOf } from "./seeds.js";
-export { startLimits } from "./starts/limits.js";
 export {
   type CallStarts,
   continuedCalls,

@@ -9,7 +9,6 @@ import type { Dependency } from "@acme/runs/write";
 import { callStorage, runningTask } from "@acme/runtime/task";
 import type { OverwriteLogs } from "./observe/overwrites/overwrite-log.js";
 import { seed31Of, seedOf, seedSourceFromKey } from "./seeds.js";
-import type { StartWarning } from "./starts/start-warning.js";
 
 /** Information about the running call; see {@link getTaskContext}. */
 export interface TaskContext {
@@ -70,11 +69,19 @@ export interface ProgramContext extends TaskContext {
   stopsWith?(programEnded: Promise<unknown>): void;
 }
 
+/** @internal The warning that a call gets before its job's time limit. */
+export interface CallWarning {
+  /** Notes that the call is warned. Nothing that it returns or throws afterwards is its outcome. */
+  give(): void;
+  /** Set if a batch script has a `--signal` of its own, which is then the only warning. */
+  scriptSignal: "to-script" | { readonly stepLeadMs: number } | undefined;
+}
+
 /** @internal The current start of a call that continues from its checkpoints. */
 export interface ContinuedCall {
   /** Whether it follows an earlier start. */
   readonly isLater: boolean;
-  readonly warning: Pick<StartWarning, "give" | "scriptSignal">;
+  readonly warning: CallWarning;
   /**
    * Registers a process of the call, which is then warned and has its records read while it runs.
    *

@@ -13,9 +13,9 @@ import {
 } from "@acme/runs/write";
 import { existsNow, isGone, systemErrorCode } from "@acme/runtime/files";
 import { exportsOf } from "@acme/serialize";
-import { runAsStart } from "../starts/run-start.js";
 import { type CallsReport, reportOrThrow } from "./calls-report.js";
 import { type CallJob, runTaskCalls, type SentCalls } from "./make-calls.js";
+import { runAsStart } from "./run-start.js";
 
 /**
  * Runs the calls of one task and publishes each result. An existing result file is kept, because it comes

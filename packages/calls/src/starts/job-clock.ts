@@ -1,7 +1,7 @@
 // Knows when the SLURM job of this worker reaches its time limit.
 import { queryJobTime } from "../command/slurm-queries.js";
+import { startLimits } from "../limits.js";
 import type { JobTime } from "./core/start-rules.js";
-import { startLimits } from "./limits.js";
 
 let known: JobTime | undefined;
 let askedMs = Number.NEGATIVE_INFINITY;

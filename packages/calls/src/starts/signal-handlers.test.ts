@@ -13,6 +13,7 @@ test.for([
   ["a handler below a wrapper that cleans up", `trap : EXIT; ${handler}; :`],
   ["only the topmost handler", `trap : USR1; bash -c "trap : USR1; echo $$; sleep 30; :"; :`],
 ])("%s", async ([, script = ""], { onTestFinished }) => {
+  if (process.platform !== "linux") return;
   const child = spawn("bash", ["-c", script], { detached: true });
   const pid = child.pid as number;
   onTestFinished(() => void process.kill(-pid, "SIGKILL"));

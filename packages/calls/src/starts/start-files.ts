@@ -15,8 +15,8 @@ import {
   systemErrorCode,
 } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
+import { startLimits } from "../limits.js";
 import { openSeries, type StartRecord, totalMs } from "./core/start-rules.js";
-import { startLimits } from "./limits.js";
 
 /** @param records - the folder of a run's records */
 export const startsFolder = (records: string): string => join(records, ".starts");

@@ -2,21 +2,20 @@
 import { isMainThread } from "node:worker_threads";
 import { runningTask } from "@acme/runtime/task";
 import { orElse } from "@acme/runtime/values";
+import { startLimits } from "../limits.js";
+import type { CallWarning } from "../task-context.js";
 import { type JobTime, warningAtMs } from "./core/start-rules.js";
 import { jobTime } from "./job-clock.js";
-import { startLimits } from "./limits.js";
 import { handlersBelow } from "./signal-handlers.js";
 
 /** An executor that is a process listens to the signal itself. */
 const ownListeners = isMainThread ? 1 : 0;
 
-export class StartWarning {
-  /** Once this is set, nothing that the call returns or throws is its outcome. */
+export class StartWarning implements CallWarning {
   isGiven = false;
   /** The processes that the call is running. */
   readonly pids = new Set<number>();
-  /** Set if a batch script has a `--signal` of its own, which is then the only warning. */
-  scriptSignal: "to-script" | { readonly stepLeadMs: number } | undefined;
+  scriptSignal: CallWarning["scriptSignal"];
   readonly #startMs: number;
   readonly #task = runningTask();
   readonly #onExit: () => never;
@@ -28,7 +27,7 @@ export class StartWarning {
     this.#onExit = onExit;
   }
 
-  /** Notes that the call is warned. Its worker takes no more calls, so the next start gets another job. */
+  /** The worker takes no more calls, so the next start gets another job. */
   give(): void {
     this.isGiven = true;
     this.#task?.retireWorker?.();

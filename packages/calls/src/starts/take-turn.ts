@@ -7,8 +7,8 @@ import { statNow } from "@acme/runtime/files";
 import { runningTask } from "@acme/runtime/task";
 import { orElse } from "@acme/runtime/values";
 import { queryJobState } from "../command/slurm-queries.js";
+import { startLimits } from "../limits.js";
 import { isOver, type StartRecord } from "./core/start-rules.js";
-import { startLimits } from "./limits.js";
 import { readStarts, StartFile } from "./start-files.js";
 
 export interface Turn {

@@ -1,6 +1,6 @@
 // When a call that continues from its checkpoints starts again, and when it is warned.
 import { expect, test } from "vitest";
-import { startLimits } from "../limits.js";
+import { startLimits } from "../../limits.js";
 import {
   isOver,
   openSeries,

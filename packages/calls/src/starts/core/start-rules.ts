@@ -3,7 +3,7 @@
 //
 // A series is the starts of one call up to its result or failure. Each start notes the state in which it found
 // the call's files, so the progress of a start is the difference to what the next one finds.
-import { startLimits } from "../limits.js";
+import { startLimits } from "../../limits.js";
 
 /** What is known of one start. Times are those of `Date.now()` on its node. */
 export interface StartRecord {

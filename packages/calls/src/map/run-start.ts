@@ -3,12 +3,12 @@ import { dirname } from "node:path";
 import { isAcmeError } from "@acme/protocol";
 import { runningTask } from "@acme/runtime/task";
 import { programLimits } from "../command/command-errors.js";
-import type { CallsReport } from "../map/calls-report.js";
-import type { CallJob, SentCalls } from "../map/make-calls.js";
+import { jobTime } from "../starts/job-clock.js";
+import { startsFolder } from "../starts/start-files.js";
+import { takeTurn } from "../starts/take-turn.js";
 import { CallStart } from "./call-start.js";
-import { jobTime } from "./job-clock.js";
-import { startsFolder } from "./start-files.js";
-import { takeTurn } from "./take-turn.js";
+import type { CallsReport } from "./calls-report.js";
+import type { CallJob, SentCalls } from "./make-calls.js";
 
 /** @param sent - has one call */
 export async function runAsStart<Job extends CallJob>(

@@ -7,21 +7,21 @@ import { deferred } from "@acme/runtime";
 import { runningTask } from "@acme/runtime/task";
 import { orElse } from "@acme/runtime/values";
 import { CallNotContinuedError, StaleOutputError } from "../errors.js";
-import type { CallsReport } from "../map/calls-report.js";
-import type { CurrentCall } from "../map/current-call.js";
+import { startLimits } from "../limits.js";
 import { nodeRecorder } from "../observe/node-records.js";
-import type { CallRecords, ContinuedCall } from "../task-context.js";
 import {
   type JobTime,
   openSeries,
   refusalOf,
   type StartRecord,
   totalMs,
-} from "./core/start-rules.js";
-import { startLimits } from "./limits.js";
-import type { StartFile } from "./start-files.js";
-import { StartWarning } from "./start-warning.js";
-import { digestOf, type Turn } from "./take-turn.js";
+} from "../starts/core/start-rules.js";
+import type { StartFile } from "../starts/start-files.js";
+import { StartWarning } from "../starts/start-warning.js";
+import { digestOf, type Turn } from "../starts/take-turn.js";
+import type { CallRecords, ContinuedCall } from "../task-context.js";
+import type { CallsReport } from "./calls-report.js";
+import type { CurrentCall } from "./current-call.js";
 
 /** The records of one process of a call, as last read. */
 interface Source {
