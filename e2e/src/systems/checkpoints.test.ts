@@ -12,7 +12,9 @@ const training = `import os, time
 def train(steps):
     step, value = map(int, open("state").read().split()) if os.path.exists("state") else (0, 5)
     print("from step", step)
+    first = step
     while step < steps:
+        while step - first >= 8 and os.path.exists("hold"): time.sleep(0.1)
         time.sleep(1)
         step, value = step + 1, (value * 31 + step) % 1000003
         with open("state.new", "w") as file: file.write(f"{step} {value}")
@@ -74,10 +76,13 @@ it.concurrent("a call that writes only a log fails after two starts", slow, asyn
 
 it.concurrent("a call survives ten preemptions", slow, async (context) => {
   const folder = await submit(context, "train", "--partition preempt --job-option=-wnode4");
+  // Or the call would finish while SLURM takes its time to preempt it.
+  await folder.run("touch hold");
   for (let count = 1; count <= 10; count++) {
     await awaitStart(folder, count);
-    await folder.run("sbatch --wait -p urgent -w node4 --exclusive -o /dev/null --wrap true");
+    await folder.run("srun -p urgent -w node4 --exclusive true");
   }
+  await folder.run("rm hold");
   await expectLoopsValue(folder, 11);
 });
 

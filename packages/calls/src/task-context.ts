@@ -79,8 +79,7 @@ export interface CallWarning {
 
 /** @internal The current start of a call that continues from its checkpoints. */
 export interface ContinuedCall {
-  /** Whether it follows an earlier start. */
-  readonly isLater: boolean;
+  readonly earlierStarts: number;
   readonly warning: CallWarning;
   /**
    * Registers a process of the call, which is then warned and has its records read while it runs.

@@ -53,6 +53,9 @@ export class ScriptCall {
       if (!script.mayRequeue && !context.start) rejectRequeue(call, context);
     }
     this.command = prepareScript(script, call.args, call.env);
+    // Scripts that are written for requeueing go by this to load their checkpoint.
+    if (context.start?.earlierStarts)
+      this.command.env.SLURM_RESTART_COUNT = `${context.start.earlierStarts}`;
   }
 
   /** Calls `onTimeout` with the time that the script has had, if it reaches its limit before it exits. */
@@ -136,7 +139,7 @@ export class ScriptCall {
     const script = this.#script;
     const { output, error = output, input } = script;
     const shouldAppend = async () =>
-      this.#continued?.isLater ||
+      Boolean(this.#continued?.earlierStarts) ||
       (script.appends ?? (this.#job !== undefined && queryFileAppend()));
     try {
       for (const pattern of [output, error]) {

@@ -72,8 +72,8 @@ export class CallStart implements ContinuedCall {
     });
   }
 
-  get isLater(): boolean {
-    return this.#series.length > 0;
+  get earlierStarts(): number {
+    return this.#series.length;
   }
 
   /**
@@ -92,7 +92,8 @@ export class CallStart implements ContinuedCall {
       return await Promise.race([invoke(), this.#abandoned.promise]);
     } catch (error) {
       // A batch script has found its job too short, and has not run.
-      if (isAcmeError(error, "RESCHEDULE") && this.#sources.length === 0) this.#hasBegun = false;
+      const isIdle = this.#sources.length === 0 && !this.warning.isGiven;
+      if (isIdle && isAcmeError(error, "RESCHEDULE")) this.#hasBegun = false;
       throw error;
     } finally {
       clearInterval(timer);
