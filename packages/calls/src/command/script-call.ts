@@ -52,10 +52,10 @@ export class ScriptCall {
       isJobUsed = true;
       if (!script.mayRequeue && !context.start) rejectRequeue(call, context);
     }
-    this.command = prepareScript(script, call.args, call.env);
     // Scripts that are written for requeueing go by this to load their checkpoint.
-    if (context.start?.earlierStarts)
-      this.command.env.SLURM_RESTART_COUNT = `${context.start.earlierStarts}`;
+    const count = context.start?.earlierStarts;
+    const env = count ? { ...call.env, SLURM_RESTART_COUNT: `${count}` } : call.env;
+    this.command = prepareScript(script, call.args, env);
   }
 
   /** Calls `onTimeout` with the time that the script has had, if it reaches its limit before it exits. */
