@@ -16,4 +16,6 @@ def train(seed: int) -> int:
     return value
 
 
-print(ParallelMap(train, [5]).compute(walltime="0:01:00", checkpoints=True)[0])
+pmap = ParallelMap(train, [5])
+pmap.compute(walltime="0:01:00", checkpoints=True)
+print(pmap.results[0])
