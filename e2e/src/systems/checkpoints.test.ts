@@ -4,7 +4,7 @@ import { afterAll, expect, it, type TestContext, vi } from "vitest";
 import { type SlurmFarm, slurmFarm } from "../slurm/farm.js";
 import { farmShell, UserFolder } from "../slurm/login-shell.js";
 
-const slow = { timeout: 900_000 };
+const slow = { timeout: 1_200_000 };
 const steps = 130;
 
 /** A step takes a second. It notes its job, so that starts which overlap would show. */

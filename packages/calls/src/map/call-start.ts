@@ -193,7 +193,10 @@ export class CallStart implements ContinuedCall {
   /** Ends a start that has an outcome. Returns its report, with the time of all starts. */
   async finish(report: CallsReport): Promise<CallsReport> {
     // Most calls need one start, and should not cost a file for good.
-    await this.#file.close(this.#isFirst ? undefined : "finished");
+    const isKept = !this.#isFirst && report.usages?.[0] !== "found";
+    const [result] = report.values;
+    if (isKept && result) orElse(() => this.#file.add({ result }), undefined);
+    await this.#file.close(isKept ? "finished" : undefined);
     if (this.#series.length === 0) return report;
     const earlierMs = totalMs(this.#series);
     return {

@@ -3,6 +3,7 @@ import { dirname } from "node:path";
 import { isAcmeError } from "@acme/protocol";
 import { runningTask } from "@acme/runtime/task";
 import { programLimits } from "../command/command-errors.js";
+import { missedResult } from "../starts/core/start-rules.js";
 import { jobTime } from "../starts/job-clock.js";
 import { startsFolder } from "../starts/start-files.js";
 import { takeTurn } from "../starts/take-turn.js";
@@ -14,7 +15,7 @@ import type { CallJob, SentCalls } from "./make-calls.js";
 export async function runAsStart<Job extends CallJob>(
   job: Job,
   sent: SentCalls,
-  run: (job: Job) => Promise<CallsReport>,
+  run: (job: Job, missedResult?: unknown) => Promise<CallsReport>,
 ): Promise<CallsReport> {
   const { watch, context } = job;
   const id = sent.rows[0]?.[0];
@@ -25,7 +26,8 @@ export async function runAsStart<Job extends CallJob>(
   let start: CallStart | undefined;
   try {
     start = new CallStart(turn, watch.revision, time);
-    return await start.finish(await run({ ...job, context: { ...context, start } }));
+    const startJob = { ...job, context: { ...context, start } };
+    return await start.finish(await run(startJob, missedResult(turn.earlier, watch)));
   } catch (error) {
     await (start?.stop() ?? turn.file.close());
     // The map would count the interruption, whereas these calls go on for as long as they make progress.

@@ -28,16 +28,23 @@ export function writeResults(
   sent: SentCalls,
   ...shared: unknown[]
 ): Promise<CallsReport> {
-  const run = (one: CallJob & StorePlace) =>
+  const run = (one: CallJob & StorePlace, missedResult?: unknown) =>
     one.kind === "packed"
-      ? runPacked(one, sent, shared)
+      ? runPacked(one, sent, shared, missedResult)
       : runTaskCalls(one, sent, shared, new ResultFiles(one));
   return reportOrThrow(job.checkpoints ? runAsStart(job, sent, run) : run(job));
 }
 
-async function runPacked(job: CallJob & StorePlace, sent: SentCalls, shared: readonly unknown[]) {
+/** @param missedResult - a result that the task's only call already has; packs are not searched for one */
+async function runPacked(
+  job: CallJob & StorePlace,
+  sent: SentCalls,
+  shared: readonly unknown[],
+  missedResult: unknown,
+) {
   try {
-    return await runTaskCalls(job, sent, shared, new PackedResults(job));
+    const store = Object.assign(new PackedResults(job), { find: () => missedResult });
+    return await runTaskCalls(job, sent, shared, store);
   } finally {
     if (job.context?.logPacks) closeLog(job.context.logPacks);
   }

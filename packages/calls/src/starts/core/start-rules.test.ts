@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { startLimits } from "../../limits.js";
 import {
   isOver,
+  missedResult,
   openSeries,
   refusalOf,
   type StartRecord,
@@ -57,6 +58,13 @@ test("an outcome and an update each begin a new series", () => {
   expect(openSeries([finished, stopped, start("c")], 0)).toHaveLength(2);
   expect(openSeries([stopped], 1)).toEqual([]);
   expect(totalMs([stopped, finished])).toBe(2 * (hourMs - 10_000));
+});
+
+test("a result counts as missed only if it is younger than the plan", () => {
+  const starts = [start("a"), start("b", { end: "finished", result: "stored" })];
+  expect(missedResult(starts, { revision: 0, lookedMs: hourMs - 1 })).toBe("stored");
+  expect(missedResult(starts, { revision: 0, lookedMs: hourMs + 1 })).toBeUndefined();
+  expect(missedResult(starts, { revision: 1, lookedMs: 0 })).toBeUndefined();
 });
 
 test("the warning leaves time to save, and time to work", () => {

@@ -24,6 +24,8 @@ export interface StartRecord {
   readonly isObserved?: boolean | undefined;
   /** Set if it has built on outdated outputs. */
   readonly stale?: { readonly paths: readonly string[]; readonly reason: string } | undefined;
+  /** Where it has stored the call's result, as the task reported that. */
+  readonly result?: unknown;
   /** Undefined while it runs, and if it was killed. `finished` ends the series. */
   readonly end?: "stopped" | "finished" | undefined;
 }
@@ -37,6 +39,20 @@ export interface JobTime {
 export function openSeries(starts: readonly StartRecord[], revision: number): StartRecord[] {
   const isOver = (one: StartRecord) => one.end === "finished" || one.revision !== revision;
   return starts.slice(starts.findLastIndex(isOver) + 1);
+}
+
+/**
+ * Returns the result that the last start has stored after the run was planned. A coordinator that took over at
+ * that moment has missed it, and sends the call again.
+ */
+export function missedResult(
+  starts: readonly StartRecord[],
+  plan: { readonly revision: number; readonly lookedMs: number },
+): unknown {
+  const last = starts.at(-1);
+  return last?.revision === plan.revision && last.aliveMs >= plan.lookedMs
+    ? last.result
+    : undefined;
 }
 
 export const totalMs = (starts: readonly StartRecord[]): number =>
