@@ -45,6 +45,7 @@ export { UsageMeter } from "./command/usage-meter.js";
 export { textOf } from "./command/value-text.js";
 export {
   CallInterruptedError,
+  CallNotContinuedError,
   CallTimeoutError,
   FileOverwrittenError,
   isOutOfMemory,
@@ -53,7 +54,13 @@ export {
   StaleOutputError,
   VariableLostError,
 } from "./errors.js";
-export { callLimits, observerLimits, pythonProcessLimits, scriptLimits } from "./limits.js";
+export {
+  callLimits,
+  observerLimits,
+  pythonProcessLimits,
+  scriptLimits,
+  startLimits,
+} from "./limits.js";
 export { awaitResult } from "./map/call-once.js";
 export { commandLine, filesNamedBy, pathsIn } from "./map/call-paths.js";
 export {
@@ -82,4 +89,10 @@ export type { PythonResult } from "./python/python-result.js";
 export { callEnvironment, type PythonSpec, type SpareSpec } from "./python/python-spec.js";
 export { callPython, renewPython, startPython } from "./python/run-python.js";
 export { seed31Of, seedOf } from "./seeds.js";
+export {
+  type CallStarts,
+  continuedCalls,
+  laterStarts,
+  startsFolder,
+} from "./starts/start-files.js";
 export { getTaskContext, programContext, type TaskContext } from "./task-context.js";

@@ -57,6 +57,8 @@ export interface ProgramContext extends TaskContext {
   usage?: CallUsage | undefined;
   /** Undefined if the call's use of files is not observed. */
   files?: CallFiles | undefined;
+  /** Present if the call continues from its checkpoints. */
+  readonly start?: ContinuedCall | undefined;
   /**
    * Present if a Python process may keep the result's large arrays and write them to the file itself.
    *
@@ -65,6 +67,26 @@ export interface ProgramContext extends TaskContext {
   holdArrays?: ((arrays: HeldArrays, done: () => void) => void) | undefined;
   /** Registers a program whose exit the call waits for after a timeout. */
   stopsWith?(programEnded: Promise<unknown>): void;
+}
+
+/** @internal The warning that a call gets before its job's time limit. */
+export interface CallWarning {
+  /** Notes that the call is warned. Nothing that it returns or throws afterwards is its outcome. */
+  give(): void;
+  /** Set if a batch script has a `--signal` of its own, which is then the only warning. */
+  scriptSignal: "to-script" | { readonly stepLeadMs: number } | undefined;
+}
+
+/** @internal The current start of a call that continues from its checkpoints. */
+export interface ContinuedCall {
+  readonly earlierStarts: number;
+  readonly warning: CallWarning;
+  /**
+   * Registers a process of the call, which is then warned and has its records read while it runs.
+   *
+   * @returns the function to call at its end, while `read` still works
+   */
+  follow(pid: number | undefined, read: () => CallRecords): () => void;
 }
 
 /** The time and the result bytes that a task has left. */
@@ -135,6 +157,8 @@ export interface CallRecords {
   readonly startMs: number;
   /** Further folders that hold the user's files, even below /tmp or /usr: those of a Python function. */
   readonly project?: readonly string[] | undefined;
+  /** The files to which a program that is still running prints. */
+  readonly logs?: readonly string[] | undefined;
 }
 
 /** @internal What a Python process has used since its last answer. All paths are absolute. */
@@ -162,9 +186,10 @@ export interface CallFiles {
   /**
    * Called just before the user's function runs.
    *
+   * @param python - the process that runs it, as given to `observe`
    * @throws errors of the file system
    */
-  start(): void;
+  start(python?: object): void;
   /** @param process - the same object for all calls of one Python process */
   observe(process: object, files: ObservedFiles): void;
   /** Whether programs are to run with the preloaded library. */

@@ -52,10 +52,11 @@ type ReconcilerView = Pick<Reconciler, "serveMap" | "reportRunning">;
 
 export class MapBatchJobs implements BatchJobs {
   readonly memoryBytes: number | undefined;
-  readonly #failedStart = deferred<string>();
-  readonly failedStart = this.#failedStart.promise;
+  #failedStart = deferred<string>();
   readonly #cluster: ClusterView;
   #bounds: AdaptOptions | undefined;
+  /** Why the cluster submits no more jobs. Those that it has may still finish the map. */
+  #stopReason: string | undefined;
   readonly #reconciler: ReconcilerView;
   readonly #parts: Pick<ClusterParts, "driver" | "job" | "kept" | "options">;
   readonly #jobByWorker = new Map<string, string>();
@@ -78,6 +79,10 @@ export class MapBatchJobs implements BatchJobs {
     cluster.on("event", (event) => this.#onClusterEvent(event));
   }
 
+  get failedStart(): Promise<string> {
+    return this.#failedStart.promise;
+  }
+
   get workers(): number {
     const jobs = this.#cluster
       .jobs()
@@ -95,6 +100,8 @@ export class MapBatchJobs implements BatchJobs {
     // The maximum must allow at least one whole job, which may have a whole node's workers.
     const maximum = workers === 0 ? 0 : Math.max(workers, processes);
     this.#reconciler.serveMap();
+    // Adapting lets the cluster submit again.
+    this.#stopReason = undefined;
     try {
       this.#cluster.adapt({ ...mapAdaptOptions, ...this.#bounds, maximum });
     } catch (error) {
@@ -107,6 +114,9 @@ export class MapBatchJobs implements BatchJobs {
       this.#bounds?.maximum ?? this.#cluster.nWorkers,
       mapWorkerCount(request) ?? 1,
     );
+    // The next map gets a new chance.
+    if (this.#stopReason !== undefined) this.#failedStart = deferred();
+    this.#stopReason = undefined;
     const intervalMs = 1_000;
     const waitCount = Math.ceil(idleMs / intervalMs);
     this.#bounds = { maximum, intervalMs, waitCount, patienceMs: idleMs };
@@ -141,10 +151,14 @@ export class MapBatchJobs implements BatchJobs {
     if (job !== undefined) this.#jobsWithKill.add(job);
   }
 
+  #hasJobs(): boolean {
+    return this.#cluster.jobs().some(({ phase }) => phase !== "over");
+  }
+
   #onClusterEvent(event: ClusterEvent): void {
-    if (event.type === "error" && this.#jobByWorker.size === 0) {
-      this.#failedStart.resolve(event.message);
-    }
+    if (event.type === "error") this.#stopReason = event.message;
+    if (this.#stopReason !== undefined && (this.#jobByWorker.size === 0 || !this.#hasJobs()))
+      this.#failedStart.resolve(this.#stopReason);
     if (event.type === "worker" && event.change === "added") {
       this.#jobByWorker.set(event.address, event.job);
       const isNew = !this.#jobEnds.has(event.job) && !this.#parts.kept?.running.includes(event.job);

@@ -15,6 +15,7 @@ import { existsNow, isGone, systemErrorCode } from "@acme/runtime/files";
 import { exportsOf } from "@acme/serialize";
 import { type CallsReport, reportOrThrow } from "./calls-report.js";
 import { type CallJob, runTaskCalls, type SentCalls } from "./make-calls.js";
+import { runAsStart } from "./run-start.js";
 
 /**
  * Runs the calls of one task and publishes each result. An existing result file is kept, because it comes
@@ -27,13 +28,23 @@ export function writeResults(
   sent: SentCalls,
   ...shared: unknown[]
 ): Promise<CallsReport> {
-  if (job.kind === "packed") return reportOrThrow(runPacked(job, sent, shared));
-  return reportOrThrow(runTaskCalls(job, sent, shared, new ResultFiles(job)));
+  const run = (one: CallJob & StorePlace, missedResult?: unknown) =>
+    one.kind === "packed"
+      ? runPacked(one, sent, shared, missedResult)
+      : runTaskCalls(one, sent, shared, new ResultFiles(one));
+  return reportOrThrow(job.checkpoints ? runAsStart(job, sent, run) : run(job));
 }
 
-async function runPacked(job: CallJob & StorePlace, sent: SentCalls, shared: readonly unknown[]) {
+/** @param missedResult - a result that the task's only call already has; packs are not searched for one */
+async function runPacked(
+  job: CallJob & StorePlace,
+  sent: SentCalls,
+  shared: readonly unknown[],
+  missedResult: unknown,
+) {
   try {
-    return await runTaskCalls(job, sent, shared, new PackedResults(job));
+    const store = Object.assign(new PackedResults(job), { find: () => missedResult });
+    return await runTaskCalls(job, sent, shared, store);
   } finally {
     if (job.context?.logPacks) closeLog(job.context.logPacks);
   }

@@ -98,7 +98,14 @@ export type MapEvent =
    * A call was killed at a job limit and has since been restarted. If it is the first of a batch, the batch
    * is split.
    */
-  | { type: "killed"; index: number; size: JobSize | undefined; fault: Fault }
+  | {
+      type: "killed";
+      index: number;
+      size: JobSize | undefined;
+      fault: Fault;
+      /** How often that has happened in jobs of this size, also under earlier coordinators. */
+      lostAttempts?: number | undefined;
+    }
   /** The user has consumed `count` outcomes. */
   | { type: "taken"; count: number }
   /** The remaining calls are no longer needed. */
@@ -189,8 +196,12 @@ export interface RetryRules {
   readonly memoryFactor: number;
 }
 
-/** Errors that are not retried, because the function would return the same invalid result. */
-const nonRetryableCodes: ReadonlySet<string> = new Set(["RESULT_SHAPE", "RESULT_VALUE"]);
+/** Errors that are not retried, because the call would fail in the same way. */
+const nonRetryableCodes: ReadonlySet<string> = new Set([
+  "RESULT_SHAPE",
+  "RESULT_VALUE",
+  "CALL_NOT_CONTINUED",
+]);
 
 /** Whether a retry could succeed after an error with this code. */
 export const isRetryable = (code: string | null): boolean =>

@@ -22,6 +22,7 @@ import type { CallSender, FailedCall, MapTask, SenderListener } from "./map-clus
 import { batchTaskKey, toFault } from "./task-sender.js";
 import {
   assessCutoff,
+  countAsAttempt,
   isNearEnd,
   outcomeAtJobEnd,
   type TimeLimitCutoff,
@@ -74,7 +75,8 @@ export class JobSender implements CallSender {
     const listenerFor = this.#listenerFor.bind(this);
     const parts = { definition, task, done, batches: this.#batches, listenerFor };
     this.#pools = new JobPools(client, parts, listener);
-    if (path !== undefined) void this.#watchJobEnds(path).catch(noop);
+    if (path !== undefined && !definition.options.checkpoints)
+      void this.#watchJobEnds(path).catch(noop);
   }
 
   #listenerFor(client: Client, jobs: BatchJobs): SenderListener {
@@ -186,7 +188,8 @@ export class JobSender implements CallSender {
     const startedMs = Date.now() - ranMs;
     const end = await jobs.endOf(worker);
     if (end?.limit === "memory" && isAlone) this.#reportKill(batch, jobs, worker);
-    if (end?.limit !== "time") return;
+    // The workers decide whether a call with checkpoints goes on.
+    if (end?.limit !== "time" || this.#definition.options.checkpoints) return;
     const { isFinal } = this.#recordCutoff(batch, worker, startedMs, end);
     if (isFinal) this.#reportKill(batch, jobs, worker, end.walltimeMs);
   }
@@ -233,7 +236,8 @@ export class JobSender implements CallSender {
         Math.max(job?.endMs ?? 0, Date.now() + dispatchLimits.jobOverrunMs),
       );
       const outcome = jobs === undefined ? "may-run" : outcomeAtJobEnd(job);
-      if (outcome === "interrupted") delete this.#cutoffs[cutoffKey(batch)];
+      if (outcome === "interrupted")
+        this.#cutoffs[cutoffKey(batch)] = { ...cutoff, isFinal: false };
       if (outcome !== "timed-out") return false;
       this.#reportKill(batch, this.#pools.first.jobs, cutoff.worker, cutoff.walltimeMs);
       return true;
@@ -268,6 +272,9 @@ export class JobSender implements CallSender {
     const isTimeLimit = walltimeMs !== undefined;
     const canSplit = isTimeLimit && this.#batches.has(batch.taskId);
     if (index === undefined || (secondIndex !== undefined && !canSplit)) return;
+    const cutoff = isTimeLimit ? this.#cutoffs[cutoffKey(batch)] : undefined;
+    const counted = cutoff && countAsAttempt(cutoff);
+    if (counted) this.#cutoffs[cutoffKey(batch)] = counted;
     const kept = this.#definition.coordinator?.kept;
     if (kept)
       noteScriptKill(kept.folder, this.#task.idOf(index), worker, isTimeLimit ? "time" : "memory");
@@ -275,7 +282,8 @@ export class JobSender implements CallSender {
     const text: Wording = (spell) =>
       isTimeLimit
         ? `the call was killed at the time limit of its job, ${formatWalltime(walltimeMs / 1_000)}: ` +
-          `raise ${spell("walltime")}, or ${spell("maxWalltime")} for such calls alone`
+          `raise ${spell("walltime")}, or ${spell("maxWalltime")} for such calls alone; if it continues ` +
+          `from its own files, give ${spell("checkpoints: true", "--checkpoints")}`
         : `the call was killed for using more memory than ${bytes ? sizeText(bytes) : "its job had"}: ` +
           `raise ${memorySetting(this.#definition.inputs, index, spell)}, or ${spell("maxMem")} for such calls alone`;
     const fault = toFault(new CallKilledError(isTimeLimit ? "time" : "memory", text), worker);
@@ -286,6 +294,7 @@ export class JobSender implements CallSender {
       type: "killed",
       index,
       size: batch.size,
+      lostAttempts: counted?.lostAttempts,
       fault: { ...fault, larger },
     });
   }
