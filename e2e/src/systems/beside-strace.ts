@@ -192,8 +192,9 @@ export async function expectSameAsStrace(
   await project.run(correct);
   const corrected = (await sums()).flatMap((line) => (before.includes(line) ? [] : line.slice(66)));
   expect(corrected).toHaveLength(1);
-  // New software is a doubt.
-  const update = await project.submit(`${options} --update ${upgrade && "--accept-changes"}`);
+  // New software is a doubt, and so is a list that has only grown.
+  const doubts = upgrade ? "--accept-changes" : "--redo doubtful";
+  const update = await project.submit(`${options} --update ${doubts}`);
   expect([update.exitCode, update.indices], update.stderr).toEqual([
     0,
     corrected.flatMap(readersOf),

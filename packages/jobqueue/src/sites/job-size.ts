@@ -95,7 +95,8 @@ function sizeAsRequested(setup: Setup, request: JobRequest, context: SizingConte
   const slots = setup.isForOneCall
     ? { cores: setup.coresPerWorker ?? 1, jobCpu: cores }
     : { cores };
-  const workerSizeText = `${workerText(cores, memoryMib, setup)} ${eachText(setup.isForOneCall ? processes : 1)}${coordinatorText(coordinatorMib, addedMib)}`;
+  const each = eachText(setup.isForOneCall ? processes : 1);
+  const workerSizeText = `${workerText(cores, memoryMib, setup)} ${each}${coordinatorText(coordinatorMib, addedMib)}`;
   const job = { cores, gpus: setup.cluster.gpus ?? 0, memoryMib: setsMemory ? memoryMib : null };
   return {
     options: {

@@ -1,3 +1,4 @@
+// Which devices tasks get that ask for whole GPUs or for shares of one.
 import { expect, it } from "vitest";
 import { chooseGpus } from "./gpus.js";
 import type { Computation, Execution } from "./task.js";

@@ -25,7 +25,7 @@ export interface MapClusterOptions extends MapJobOptions {
   readonly memPerCall?: string | number | undefined;
   /** Upper limit for retrying out-of-memory calls in batch jobs with double the memory. */
   readonly maxMem?: string | number | undefined;
-  /** Number of GPUs per call, or a share of one such as 0.25. Sets `resources.GPU` and the call's `CUDA_VISIBLE_DEVICES`. */
+  /** GPUs per call, or a share of one such as 0.25. Sets `resources.GPU` and the call's `CUDA_VISIBLE_DEVICES`. */
   readonly gpusPerCall?: number | undefined;
   /** Number of workers to start. Default: one per core locally; on a batch system one per call, up to 100. */
   readonly nWorkers?: number | undefined;
