@@ -78,6 +78,22 @@ test("a checkpoint hides no correction: program", { timeout: 120_000 }, () =>
   hidesNoCorrection("program"),
 );
 
+for (const kind of ["program", "Python", "JavaScript"] as const)
+  itInSoak(
+    `a checkpoint that was there before hides no correction: ${kind}`,
+    async () => {
+      const { project, map } = setUp(kind);
+      const { file, text } = kinds[kind];
+      project.write({ state: "12" });
+      await project.succeeds(...map);
+      await project.succeeds(...map);
+      expect(await resultOf(project)).toBe(13);
+      project.write({ [file]: text.replaceAll("value + 1", "value + 2") });
+      expect(await project.fails(...map, "--update")).toMatch(/state.*fit\./);
+    },
+    120_000,
+  );
+
 for (const kind of ["Python", "JavaScript"] as const)
   itInSoak(`a checkpoint hides no correction: ${kind}`, { timeout: 180_000 }, () =>
     hidesNoCorrection(kind),

@@ -108,6 +108,8 @@ export interface DesiredState {
   readonly missingProducts: ReadonlyMap<number, string>;
   /** Why none of the calls to compute will be fully observed, if so. */
   readonly gap: ObservationGap | undefined;
+  /** Whether calls continue from their own files. */
+  readonly hasCheckpoints?: boolean | undefined;
   readonly update: boolean;
   readonly acceptsNewCode: boolean;
   /** The changes that the user accepts for the results that they concern. */

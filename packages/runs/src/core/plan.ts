@@ -108,7 +108,12 @@ class Planner {
     const isActive = (id: number) => this.#positions.has(id) && !calls.returned.has(id);
     const hasLostAttempts =
       !desired.isReview && [...this.#positions.keys()].some((id) => this.#mayBeLost(id));
-    this.#outputs = new RunOutputs(evidence.observations, isActive, hasLostAttempts);
+    this.#outputs = new RunOutputs(
+      evidence.observations,
+      isActive,
+      hasLostAttempts,
+      desired.hasCheckpoints,
+    );
     const groupsOf = (id: number) =>
       this.#positions.has(id) ? groupsAt(this.#positions.get(id) as number) : [];
     const missingOf = (id: number) => desired.missingProducts.get(this.#positions.get(id) ?? -1);

@@ -2,7 +2,7 @@
 // attempt builds on because it has used what they made.
 import { getOrInsert } from "@acme/runtime/values";
 import { type Dependency, isRead } from "./dependency.js";
-import { folderOf, typeOf } from "./file-names.js";
+import { folderOf, isLog, typeOf } from "./file-names.js";
 import type { Attempt, Observations, OutputHistory } from "./observations.js";
 import { wholeRun } from "./observed-lines.js";
 
@@ -10,10 +10,14 @@ import { wholeRun } from "./observed-lines.js";
 const isLaterStart = (one: Attempt, other: Attempt): boolean =>
   one.id === other.id && one.revision === other.revision && one.endedMs > other.endedMs;
 
+const hasContinued = ({ used }: Attempt, path: string): boolean =>
+  used.some(([kind, name]) => kind === "updated" && name === path);
+
 export class RunOutputs {
   readonly #outputs: Observations["outputs"];
   readonly #isActive: (id: number) => boolean;
   readonly #hasLostAttempts: boolean;
+  readonly #hasCheckpoints: boolean;
   readonly #sharedCache = new Map<string, boolean>();
   #typesByFolder: Set<string> | undefined;
   #writersBelow: Map<string, number> | undefined;
@@ -21,15 +25,18 @@ export class RunOutputs {
   /**
    * @param isActive - whether a call is among the inputs, and has been since its result was computed
    * @param hasLostAttempts - whether a call may have been killed before it could record its files
+   * @param hasCheckpoints - whether calls continue from their own files
    */
   constructor(
     { outputs }: Observations,
     isActive: (id: number) => boolean,
     hasLostAttempts: boolean,
+    hasCheckpoints = false,
   ) {
     this.#outputs = outputs;
     this.#isActive = isActive;
     this.#hasLostAttempts = hasLostAttempts;
+    this.#hasCheckpoints = hasCheckpoints;
   }
 
   /** @param path - a folder may end in a slash */
@@ -67,7 +74,8 @@ export class RunOutputs {
 
   /**
    * The attempts whose work is in a file: the last that made it, and those that have updated it since. None
-   * for a file that was the user's before, or that several calls update.
+   * for a file that was the user's before, or that several calls update. With checkpoints, a file that a call
+   * has read and then written is its own, although a start without records has begun it.
    *
    * @param reader - only attempts up to this one count
    */
@@ -83,6 +91,8 @@ export class RunOutputs {
         (a, b) => a.attempt.revision - b.attempt.revision || a.attempt.endedMs - b.attempt.endedMs,
       );
     const start = writers.findLastIndex(({ how }) => how !== "updated");
+    if (start < 0 && this.#hasCheckpoints && !isLog(path))
+      return writers.map((one) => one.attempt).filter((one) => hasContinued(one, path));
     const { how, attempt } = writers[start] ?? {};
     const isMade =
       how === "made" || (how === "folder" && this.#onlyWriterBelow(path) === attempt?.id);

@@ -171,6 +171,7 @@ function userChoices({ options }: MapInFolder, takesOtherInputs: boolean) {
   const update = takesOtherInputs && !isRepeat;
   return {
     update,
+    hasCheckpoints: options.checkpoints,
     acceptsNewCode: acceptNewCode,
     accepts: !acceptChanges ? "nothing" : update ? "doubts" : "all",
     redoesDoubtful: redo === "doubtful" || (isUnattended === true && !acceptChanges),
