@@ -1,12 +1,12 @@
 // The public API of maps, re-exported by the package's index.
 
 export {
+  CallNotContinuedError,
   FileOverwrittenError,
   getTaskContext,
   JobFileSharedError,
   ScriptEditedError,
   StaleOutputError,
-  CallNotContinuedError,
   type TaskContext,
 } from "@acme/calls";
 export type { TypedArray } from "@acme/hdf5";
