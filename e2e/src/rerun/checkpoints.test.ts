@@ -55,7 +55,7 @@ async function interrupt(project: Project, words: readonly string[]): Promise<vo
   const how = { cwd: project.cwd, env: project.variables, reject: false };
   const command = execa(process.execPath, [acmeProgram, ...words, "--local", "-w", "1"], how);
   await expect.poll(() => existsSync(project.path("waits.log")), { timeout: 60_000 }).toBe(true);
-  await new Promise((resolve) => setTimeout(resolve, 1_500));
+  await new Promise((resolve) => setTimeout(resolve, 2_000));
   command.kill("SIGINT");
   await command;
   rmSync(project.path("waits.log"));
@@ -92,6 +92,32 @@ for (const kind of ["program", "Python", "JavaScript"] as const)
       expect(await project.fails(...map, "--update")).toMatch(/state.*fit\./);
     },
     120_000,
+  );
+
+for (const kind of ["program", "Python", "JavaScript"] as const)
+  itInSoak(
+    `a call that was killed without the option hides none: ${kind}`,
+    async () => {
+      const { project, map } = setUp(kind);
+      const { file, text } = kinds[kind];
+      const plain = map.filter((word) => word !== "--checkpoints");
+      // A timer cannot record a JavaScript function that blocks, so it must write after its first second.
+      const wait = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100);";
+      const slow = text.replace("fit(_) {", `fit(_) { ${wait}`);
+      project.write({ [file]: slow });
+      await interrupt(project, plain);
+      project.write({
+        [file]: slow
+          .replaceAll("value + 1", "value + 2")
+          .replace(/< 2|-lt 2/g, (one) => one.replace("2", "0")),
+      });
+      expect(await project.fails(...plain, "--update")).toMatch(/state.*fit\./);
+      expect(await project.fails(...map, "--update")).toMatch(/state.*earlier version of the code/);
+      rmSync(project.path("state"));
+      await project.succeeds(...map, "--update");
+      expect(await resultOf(project)).toBe(12);
+    },
+    180_000,
   );
 
 for (const kind of ["Python", "JavaScript"] as const)

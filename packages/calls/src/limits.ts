@@ -187,15 +187,22 @@ export const startLimits = Object.freeze({
   silentMs: 60_000,
   /** How far the clocks of two nodes may differ. */
   clockSkewMs: 60_000,
-  /** How often a start looks at the time and at its records. */
+  /** How often a start looks at the time. */
   tickMs: 500,
-  /** Evaluating the records may take `recordingMs` plus `recordingShare` of a start's time. */
-  recordingMs: 500,
-  recordingShare: 0.02,
   /** Progress is looked for in the latest so many files. Larger ones are compared by size and time. */
   comparedFiles: 1_000,
   comparedBytes: 1_000_000,
   /** How long the job's time limit is taken as known, and how often a map looks for new starts. */
   jobTimeMs: 600_000,
   pollMs: 5_000,
+});
+
+/** Limits for recording the files of a call while it still runs. */
+export const runningRecordLimits = Object.freeze({
+  /** Without `checkpoints`, recording begins at this age of a call. */
+  quietMs: 1_000,
+  tickMs: 500,
+  /** Evaluating the records may take `allowedMs` plus `allowedShare` of a call's time. */
+  allowedMs: 500,
+  allowedShare: 0.02,
 });

@@ -81,12 +81,6 @@ export interface CallWarning {
 export interface ContinuedCall {
   readonly earlierStarts: number;
   readonly warning: CallWarning;
-  /**
-   * Registers a process of the call, which is then warned and has its records read while it runs.
-   *
-   * @returns the function to call at its end, while `read` still works
-   */
-  follow(pid: number | undefined, read: () => CallRecords): () => void;
 }
 
 /** The time and the result bytes that a task has left. */
@@ -197,4 +191,11 @@ export interface CallFiles {
   readonly overwriteLogs: OverwriteLogs;
   /** @param logs - the files that the worker has written for the program */
   observeProgram(records: CallRecords, logs: readonly string[]): void;
+  /**
+   * Registers a process of the call, which has its records read while it runs, and is warned if the call
+   * continues from its checkpoints.
+   *
+   * @returns the function to call at its end, while `read` still works
+   */
+  follow(pid: number | undefined, read: () => CallRecords): () => void;
 }

@@ -92,7 +92,7 @@ async function runToEnd(
     });
     const group = new ProcessGroup(program.pid, guard, graceMs);
     if (observation)
-      unfollow = context.start?.follow(program.pid, () => ({
+      unfollow = context.files?.follow(program.pid, () => ({
         ...observation.peek(),
         logs: logs(),
       }));

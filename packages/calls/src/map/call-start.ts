@@ -1,5 +1,5 @@
-// One start of a call that continues from its checkpoints. It may be killed at any moment, so it records what
-// the call uses and writes while that runs. Later starts and the run's next plan both need those records.
+// One start of a call that continues from its checkpoints. It notes which files the call has written, by which
+// later starts tell whether it makes progress.
 import { hostname } from "node:os";
 import { isAcmeError } from "@acme/protocol";
 import { isLog } from "@acme/runs/write";
@@ -8,7 +8,7 @@ import { runningTask } from "@acme/runtime/task";
 import { orElse } from "@acme/runtime/values";
 import { CallNotContinuedError, StaleOutputError } from "../errors.js";
 import { startLimits } from "../limits.js";
-import { nodeRecorder } from "../observe/node-records.js";
+import { unrecorded } from "../observe/node-records.js";
 import {
   type JobTime,
   openSeries,
@@ -19,15 +19,10 @@ import {
 import type { StartFile } from "../starts/start-files.js";
 import { StartWarning } from "../starts/start-warning.js";
 import { digestOf, type Turn } from "../starts/take-turn.js";
-import type { CallRecords, ContinuedCall } from "../task-context.js";
+import type { ContinuedCall } from "../task-context.js";
 import type { CallsReport } from "./calls-report.js";
 import type { CurrentCall } from "./current-call.js";
-
-/** The records of one process of a call, as last read. */
-interface Source {
-  read: (() => CallRecords) | undefined;
-  records: CallRecords | undefined;
-}
+import type { FilesSoFar } from "./unfinished-attempt.js";
 
 export class CallStart implements ContinuedCall {
   readonly warning: StartWarning;
@@ -36,7 +31,6 @@ export class CallStart implements ContinuedCall {
   readonly #isFirst: boolean;
   readonly #startMs = Date.now();
   readonly #task = runningTask();
-  readonly #sources: Source[] = [];
   readonly #written = new Set<string>();
   /** Rejected to end the call's part of this start, if its function will never return. */
   readonly #abandoned = deferred<never>();
@@ -44,9 +38,8 @@ export class CallStart implements ContinuedCall {
   #jobTime: JobTime | undefined;
   #staleError: StaleOutputError | undefined;
   #hasBegun = false;
-  #hasNews = true;
+  #hasProcess = false;
   #isObserved = false;
-  #recordingMs = 0;
   #checkedMs = Date.now();
 
   constructor({ file, earlier }: Turn, revision: number, jobTime: JobTime | undefined) {
@@ -83,22 +76,20 @@ export class CallStart implements ContinuedCall {
    */
   async run(call: CurrentCall, invoke: () => unknown): Promise<unknown> {
     this.#call = call;
-    this.#unrecorded(() => this.#begin(call));
-    const recorder = call.files?.recorder;
-    recorder?.onRecord(() => this.#record({ hasNews: true }));
+    unrecorded(() => this.#begin(call));
+    call.files?.unfinished.reportTo(this);
     const timer = setInterval(() => void this.#tick().catch(() => {}), startLimits.tickMs);
     this.#hasBegun = true;
     try {
       return await Promise.race([invoke(), this.#abandoned.promise]);
     } catch (error) {
       // A batch script has found its job too short, and has not run.
-      const isIdle = this.#sources.length === 0 && !this.warning.isGiven;
+      const isIdle = !this.#hasProcess && !this.warning.isGiven;
       if (isIdle && isAcmeError(error, "RESCHEDULE")) this.#hasBegun = false;
       throw error;
     } finally {
       clearInterval(timer);
-      recorder?.onRecord(undefined);
-      this.#record({ isLast: true });
+      call.files?.unfinished.writeNow();
       this.#call = undefined;
       this.#throwIfVoid();
     }
@@ -122,30 +113,19 @@ export class CallStart implements ContinuedCall {
     if (series.length > 0) call.beginLog(`--- start ${series.length + 1} ---\n`);
   }
 
-  follow(pid: number | undefined, read: () => CallRecords): () => void {
-    const source: Source = { read, records: undefined };
-    this.#sources.push(source);
+  /** Adds a process to those that are warned. Returns the function to call at its end. */
+  addProcess(pid: number | undefined): () => void {
+    this.#hasProcess = true;
     if (pid !== undefined) this.warning.pids.add(pid);
     return () => {
-      this.#unrecorded(() => this.#read(source));
-      source.read = undefined;
       if (pid !== undefined) this.warning.pids.delete(pid);
     };
   }
 
-  /** Python erases its records when it answers, so fewer records than before are no news. */
-  #read(source: Source): void {
-    const records = source.read?.();
-    if (records === undefined || records.text.length <= (source.records?.text.length ?? -1)) return;
-    source.records = records;
-    this.#hasNews = true;
-  }
-
   async #tick(): Promise<void> {
-    this.#record({});
     if (Date.now() - this.#checkedMs >= startLimits.beatMs) {
       this.#checkedMs = Date.now();
-      if (this.#unrecorded(() => this.#file.isSuperseded)) {
+      if (unrecorded(() => this.#file.isSuperseded)) {
         this.warning.give();
         this.#call?.abort(new Error("another start has taken over"));
       }
@@ -156,38 +136,16 @@ export class CallStart implements ContinuedCall {
     this.#file.add({ jobTime });
   }
 
-  #record({ isLast = false, hasNews = false }): void {
-    this.#hasNews ||= hasNews;
-    const { recordingMs, recordingShare } = startLimits;
-    const beforeMs = Date.now();
-    const allowedMs = recordingMs + recordingShare * (beforeMs - this.#startMs);
-    if (!isLast && this.#recordingMs > allowedMs) return;
-    // A full disk must not fail the call. The next tick tries again.
-    orElse(() => this.#unrecorded(() => this.#writeRecords()), undefined);
-    this.#recordingMs += Date.now() - beforeMs;
-  }
-
-  #writeRecords(): void {
-    for (const source of this.#sources) this.#read(source);
-    if (!this.#hasNews) return;
-    const all = this.#sources.flatMap(({ records }) => records ?? []);
-    const soFar = this.#call?.files?.recordSoFar(all);
-    if (soFar === undefined) return;
+  noteFiles(soFar: FilesSoFar): void {
     const { isObserved, stale } = soFar;
     const written = soFar.written.filter((path) => !isLog(path) && !this.#written.has(path));
     if (written.length > 0 || isObserved !== this.#isObserved || stale !== undefined)
       this.#file.add({ written: written.slice(-startLimits.comparedFiles), isObserved, stale });
     for (const path of written) this.#written.add(path);
     this.#isObserved = isObserved;
-    this.#hasNews = false;
     if (stale === undefined) return;
     this.#staleError ??= new StaleOutputError(stale.paths, stale.reason);
     this.#call?.abort(this.#staleError);
-  }
-
-  #unrecorded<T>(work: () => T): T {
-    const recorder = nodeRecorder();
-    return recorder === undefined ? work() : recorder.unrecorded(work);
   }
 
   /** Ends a start that has an outcome. Returns its report, with the time of all starts. */

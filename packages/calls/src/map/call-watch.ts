@@ -34,7 +34,7 @@ import { declaredOutputs, essentialOutputs, staleOutputsUsed } from "./call-outp
 import { commandLine, filesNamedBy } from "./call-paths.js";
 import { ProcessWatch } from "./process-watch.js";
 import { isNewSession, type SessionWatch, sessionWatch, type WatchRules } from "./session-watch.js";
-import { UnfinishedAttempt } from "./unfinished-attempt.js";
+import { type ActivitySoFar, UnfinishedAttempt } from "./unfinished-attempt.js";
 
 const pythonProcesses = new WeakMap<object, ProcessWatch>();
 
@@ -135,12 +135,13 @@ export class CallWatch implements CallFiles {
   #programRecords: CallRecords[] = [];
   /** The Python process of the call, once that has imported the function. */
   #python: ProcessWatch | undefined;
-  #unfinished: UnfinishedAttempt | undefined;
+  readonly unfinished: UnfinishedAttempt;
 
   constructor(session: SessionWatch, call: WatchedCall, recorder: NodeRecorder | undefined) {
     this.#session = session;
     this.#call = call;
     this.#recorder = recorder;
+    this.unfinished = new UnfinishedAttempt(session, call.id, (all) => this.#activitySoFar(all));
   }
 
   get preloads(): boolean {
@@ -151,25 +152,18 @@ export class CallWatch implements CallFiles {
     return this.#session.overwriteLogs;
   }
 
-  /** Present if the call is a JavaScript function. */
-  get recorder(): NodeRecorder | undefined {
-    return this.#recorder;
-  }
-
   /** The existing files that `makes` names. */
   declaredFiles(): string[] {
     return this.#call.makes.flatMap((pattern) => filesOf(pattern) ?? []);
   }
 
-  /**
-   * Records what the running call has done so far. Returns undefined if it has not begun.
-   *
-   * @param ofProcesses - the records of its programs or its Python process
-   * @throws errors of the file system
-   */
-  recordSoFar(ofProcesses: readonly CallRecords[]) {
+  follow(pid: number | undefined, read: () => CallRecords): () => void {
+    return this.unfinished.follow(pid, read);
+  }
+
+  /** Evaluates the records of the running call. Returns undefined if it has not begun. */
+  #activitySoFar(ofProcesses: readonly CallRecords[]): ActivitySoFar | undefined {
     const session = this.#session;
-    const { id, makes } = this.#call;
     const own = this.#recorder && { text: this.#recorder.peekCall(), env: process.env };
     const all: Omit<CallRecords, "startMs">[] = [...(own ? [own] : []), ...ofProcesses];
     if (this.#attempt === undefined || all[0] === undefined) return undefined;
@@ -186,14 +180,8 @@ export class CallWatch implements CallFiles {
     const logs = new Set(ofProcesses.flatMap((one) => one.logs ?? []));
     const activity = session.activityOf(records, (path) => isModule(path) || logs.has(path));
     const stale = this.#staleOutputsUsed(activity, watched);
-    const stalePaths = stale.map(({ path }) => path);
-    this.#unfinished ??= new UnfinishedAttempt(session, id);
-    this.#unfinished.write(activity, watched, stalePaths);
-    return {
-      written: activity.outputs.flatMap(([path, how]) => (how === "folder" ? [] : path)),
-      isObserved: activity.gaps.length + (watched?.gaps.size ?? 0) === 0 || makes.length > 0,
-      stale: stale[0] && { paths: this.#shown(stale), reason: stale[0].reason },
-    };
+    const declaresOutputs = this.#call.makes.length > 0;
+    return { activity, process: watched, stale, shownStale: this.#shown(stale), declaresOutputs };
   }
 
   start(python?: object): void {
@@ -213,6 +201,7 @@ export class CallWatch implements CallFiles {
         named.set(path, stampFrom(path, stats));
     }
     this.#attempt = { startMs: Date.now(), named };
+    this.unfinished.start(this.#recorder);
     if (this.#recorder === undefined || executor === undefined) return;
     const text = this.#recorder.takeOutside();
     if (text !== "")
@@ -225,6 +214,7 @@ export class CallWatch implements CallFiles {
 
   /** Records that the batch ended before this call started, so that its earlier outputs are intact. */
   withdraw(): void {
+    this.unfinished.stop();
     const { revision, replaces } = this.#session.rules;
     if (this.#attempt && replaces)
       this.#session.record({ state: "untouched", i: this.#call.id, revision });
@@ -322,7 +312,7 @@ export class CallWatch implements CallFiles {
     this.#record(attempt, stale.length === 0 ? "succeeded" : "failed", value, stale);
     const [first] = stale;
     if (first !== undefined) throw new StaleOutputError(this.#shown(stale), first.reason);
-    this.#unfinished?.remove();
+    this.unfinished.remove();
   }
 
   #staleOutputsUsed(activity: FileActivity | undefined, process: ProcessWatch | undefined) {
@@ -353,6 +343,7 @@ export class CallWatch implements CallFiles {
   #finish(): Attempt | undefined {
     const attempt = this.#attempt;
     this.#attempt = undefined;
+    this.unfinished.stop();
     if (attempt === undefined) return undefined;
     if (this.#recorder !== undefined) this.#takeExecutorRecords(attempt, this.#recorder);
     if (attempt.records !== undefined)

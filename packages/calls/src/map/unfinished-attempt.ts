@@ -1,31 +1,101 @@
-// Records what a call has used and written while it still runs. A call that continues from its checkpoints
-// needs this: its result also depends on what the starts that were killed have read.
+// Records what a call has used and written while it still runs. If it is killed, a later attempt may continue
+// from its files, and then depends on what this one has read.
 import { randomUUID } from "node:crypto";
 import { renameSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import type { AttemptLine, Dependency } from "@acme/runs/write";
+import { join } from "node:path";
+import { type AttemptLine, type Dependency, isLog, type StaleOutput } from "@acme/runs/write";
 import { cleanUpSync, makeSubfolder } from "@acme/runtime/files";
 import type { FileActivity } from "../observe/file-activity.js";
-import { startsFolder } from "../starts/start-files.js";
+import type { NodeRecorder } from "../observe/node-records.js";
+import type { CallRecords } from "../task-context.js";
 import type { ProcessWatch } from "./process-watch.js";
+import { RunningRecords } from "./running-records.js";
 import type { SessionWatch } from "./session-watch.js";
+
+export interface ActivitySoFar {
+  readonly activity: FileActivity;
+  /** The process that the function runs in, unless the call is a program. */
+  readonly process: ProcessWatch | undefined;
+  readonly stale: readonly StaleOutput[];
+  /** The paths of `stale`, as messages show them. */
+  readonly shownStale: string[];
+  readonly declaresOutputs: boolean;
+}
+
+export interface FilesSoFar {
+  readonly written: readonly string[];
+  readonly isObserved: boolean;
+  readonly stale: { readonly paths: string[]; readonly reason: string } | undefined;
+}
+
+/** The start of a call that continues from its checkpoints. */
+interface Listener {
+  addProcess(pid: number | undefined): () => void;
+  noteFiles(soFar: FilesSoFar): void;
+}
 
 /** The line has a file of its own, which is replaced, because each version repeats the one before. */
 export class UnfinishedAttempt {
   readonly #session: SessionWatch;
   readonly #id: number;
-  readonly #name = `2-${randomUUID()}.ndjson`;
+  readonly #records: RunningRecords;
+  #listener: Listener | undefined;
+  #name: string | undefined;
 
-  constructor(session: SessionWatch, id: number) {
+  constructor(
+    session: SessionWatch,
+    id: number,
+    evaluate: (ofProcesses: readonly CallRecords[]) => ActivitySoFar | undefined,
+  ) {
     this.#session = session;
     this.#id = id;
+    this.#records = new RunningRecords((ofProcesses) => {
+      const soFar = evaluate(ofProcesses);
+      if (soFar !== undefined) this.#record(soFar);
+      return soFar !== undefined;
+    });
   }
 
-  /**
-   * @param process - the process that the function runs in, unless the call is a program
-   * @throws errors of the file system
-   */
-  write(activity: FileActivity, process: ProcessWatch | undefined, stale: readonly string[]): void {
+  start(recorder: NodeRecorder | undefined): void {
+    this.#records.start(recorder);
+  }
+
+  stop(): void {
+    this.#records.stop();
+  }
+
+  /** Records from the call's first moment on, and tells of its processes and files. */
+  reportTo(listener: Listener): void {
+    this.#listener = listener;
+    this.#records.quietMs = 0;
+  }
+
+  follow(pid: number | undefined, read: () => CallRecords): () => void {
+    const unfollow = this.#records.follow(read);
+    const removeProcess = this.#listener?.addProcess(pid);
+    return () => {
+      unfollow();
+      removeProcess?.();
+    };
+  }
+
+  writeNow(): void {
+    this.#records.writeNow();
+  }
+
+  #record(soFar: ActivitySoFar): void {
+    const { activity, process, stale, shownStale, declaresOutputs } = soFar;
+    const written = activity.outputs.flatMap(([path, how]) => (how === "folder" ? [] : path));
+    // Nothing can build on a call that has written only logs.
+    if (this.#listener !== undefined || !written.every(isLog)) this.#write(soFar);
+    this.#listener?.noteFiles({
+      written,
+      isObserved: activity.gaps.length + (process?.gaps.size ?? 0) === 0 || declaresOutputs,
+      stale: stale[0] && { paths: shownStale, reason: stale[0].reason },
+    });
+  }
+
+  #write({ activity, process, stale }: ActivitySoFar): void {
     const session = this.#session;
     const { folder, revision, cwd } = session.rules;
     const head = { state: "failed", i: this.#id, revision, cwd, t: Date.now() } as const;
@@ -40,9 +110,10 @@ export class UnfinishedAttempt {
       used: [...kept, ...activity.used, ...activity.loaded],
       outputs: activity.outputs,
       gaps: [...new Set([...(process?.gaps ?? []), ...activity.gaps])],
-      stale,
+      stale: stale.map(({ path }) => path),
     };
-    const draft = join(startsFolder(dirname(folder)), this.#name);
+    this.#name ??= `2-${randomUUID()}.ndjson`;
+    const draft = join(folder, `${this.#name}.draft`);
     makeSubfolder(folder);
     writeFileSync(draft, `${JSON.stringify(line)}\n`, { flush: true });
     renameSync(draft, join(folder, this.#name));
@@ -50,6 +121,6 @@ export class UnfinishedAttempt {
 
   /** Deletes the line, once the attempt has a complete one. */
   remove(): void {
-    cleanUpSync(join(this.#session.rules.folder, this.#name));
+    if (this.#name !== undefined) cleanUpSync(join(this.#session.rules.folder, this.#name));
   }
 }

@@ -32,6 +32,12 @@ const recorderKey = Symbol.for("acme.nodeRecorder");
 export const nodeRecorder = (): NodeRecorder | undefined =>
   (globalThis as { [recorderKey]?: NodeRecorder })[recorderKey];
 
+/** Runs acme's own synchronous work, whose files must not count as those of a running call. */
+export function unrecorded<T>(work: () => T): T {
+  const recorder = nodeRecorder();
+  return recorder === undefined ? work() : recorder.unrecorded(work);
+}
+
 export function provideNodeRecorder(recorder: NodeRecorder): void {
   Object.defineProperty(globalThis, recorderKey, { value: recorder });
 }

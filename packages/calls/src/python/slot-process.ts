@@ -339,7 +339,7 @@ class SlotProcess {
   async call(inputs: readonly unknown[]): Promise<unknown> {
     const context = this.#context;
     context.files?.start(this);
-    const unfollow = context.start?.follow(this.#python.pid, () => this.#observation.peek());
+    const unfollow = context.files?.follow(this.#python.pid, () => this.#observation.peek());
     this.#callCount += 1;
     this.#mustRetire = this.#callCount === this.#spec.callsPerProcess;
     try {

@@ -20,6 +20,8 @@ export interface Attempt {
   readonly id: number;
   readonly revision: number;
   readonly hasSucceeded: boolean;
+  /** Whether it was stopped before it could tell which code it had run. */
+  readonly isUnfinished: boolean;
   readonly endedMs: number;
   readonly used: readonly Dependency[];
   readonly shared: readonly string[];
@@ -55,8 +57,6 @@ export class Observations {
   readonly outputs = new Map<string, OutputHistory>();
   /** Files that some attempt has read. */
   readonly opened = new Set<string>();
-  /** The revisions in which attempts were stopped before they could tell which code they had run. */
-  readonly unfinishedRevisions = new Set<number>();
   readonly versions = new Set<string>();
   readonly #sharedLists = new Map<string, readonly Dependency[]>();
   readonly #persistentByProcess = new Map<string, Dependency[]>();
@@ -92,12 +92,12 @@ export class Observations {
       if (!this.#commonKeys.has(key)) addTo(this.common, revision, entry);
       this.#commonKeys.add(key);
     }
-    if (line.isUnfinished) this.unfinishedRevisions.add(revision);
     for (const use of line.uses ?? none) addTo(this.uses, revision, use);
     const attempt: Attempt = {
       id,
       revision,
       hasSucceeded: line.state === "succeeded",
+      isUnfinished: line.isUnfinished === true,
       endedMs: line.t,
       used,
       shared: line.shared ?? none,

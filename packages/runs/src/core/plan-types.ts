@@ -44,8 +44,15 @@ export interface Evidence {
   readonly acceptances: readonly Acceptance[];
   /** The `code_hash` of a revision's calls. */
   codeAt(revision: number): string | undefined;
-  /** Whether two versions of the code differ only in what cannot matter to the calls of a revision. */
-  areEditsHarmless(from: string, to: string, revision: number): boolean;
+  /**
+   * Whether two versions of the code differ only in what cannot matter to the calls of a revision. An
+   * unfinished attempt may have run any of the code.
+   */
+  areEditsHarmless(
+    from: string,
+    to: string,
+    calls: { readonly revision: number; readonly isUnfinished?: boolean },
+  ): boolean;
   /** Whether this machine found today's program of a name then too. The nodes may not see that one. */
   isProgramAsPlanned(name: string, revision: number): boolean;
   /** The last revision that an earlier release planned, or -1. */

@@ -45,6 +45,7 @@ export interface Finding extends Change {
 export interface Subject extends Holder {
   readonly codeHash: string | undefined;
   readonly endedMs: number;
+  readonly isUnfinished?: boolean;
 }
 
 interface MapFacts {
@@ -144,8 +145,8 @@ export class Verdicts {
       : [{ verdict: "doubtful", reason, of: "data", differences }];
   }
 
-  #subjectOf({ id, revision, endedMs }: Attempt): Subject {
-    return { id, revision, endedMs, codeHash: this.#evidence.codeAt(revision) };
+  #subjectOf({ id, revision, endedMs, isUnfinished }: Attempt): Subject {
+    return { id, revision, endedMs, isUnfinished, codeHash: this.#evidence.codeAt(revision) };
   }
 
   /** The subject's acceptances also apply to the attempts that it builds on. */
@@ -277,14 +278,15 @@ export class Verdicts {
     });
   }
 
-  #judgeRevision({ revision, codeHash }: Subject, inquiry: Inquiry): void {
+  #judgeRevision(subject: Subject, inquiry: Inquiry): void {
+    const { revision, codeHash } = subject;
     const { version, isUnnamed } = this.#map.code;
     const { scripts, areEditsHarmless, isProgramAsPlanned } = this.#evidence;
     const hasSameMeaning = () =>
       [
         codeHash,
         ...acceptedStates(["version", "", ""], inquiry.accepted).map((one) => one[2]),
-      ].some((from) => typeof from === "string" && areEditsHarmless(from, version, revision));
+      ].some((from) => typeof from === "string" && areEditsHarmless(from, version, subject));
     const rule = (one: Difference) => {
       const [kind, name] = one.before;
       if (scripts.has(name) || (kind === "module" && hasSameMeaning())) return undefined;

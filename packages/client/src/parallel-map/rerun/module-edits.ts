@@ -28,6 +28,8 @@ interface EditSources extends Pick<Evidence, "observations" | "today"> {
   readonly code: CodeFiles;
 }
 
+type Calls = Parameters<Evidence["areEditsHarmless"]>[2];
+
 type Versions = CodeRecord["modules"];
 
 interface Outlines {
@@ -44,14 +46,16 @@ export class ModuleEdits {
   }
 
   /** False wherever that cannot be known, as for the results of earlier releases. */
-  readonly areHarmless: Evidence["areEditsHarmless"] = (from, to, revision) =>
-    getOrInsert(this.#answers, `${from} ${to} ${revision}`, () => this.#judge(from, to, revision));
+  readonly areHarmless: Evidence["areEditsHarmless"] = (from, to, calls) =>
+    getOrInsert(this.#answers, `${from} ${to} ${calls.revision} ${!!calls.isUnfinished}`, () =>
+      this.#judge(from, to, calls),
+    );
 
-  #judge(from: string, to: string, revision: number): boolean {
+  #judge(from: string, to: string, calls: Calls): boolean {
     const { record, observations, today } = this.#sources;
     const [old, current] = [record.codes.get(from), record.codes.get(to)];
     if (old === undefined || old.frame !== current?.frame) return false;
-    const loaded = observations.modulesOf(revision);
+    const loaded = observations.modulesOf(calls.revision);
     const known = new Set([...old.modules, ...current.modules].map(([path]) => path));
     const found = loaded.filter(([path]) => !known.has(path));
     const before = [...old.modules, ...found];
@@ -59,7 +63,7 @@ export class ModuleEdits {
       ...current.modules,
       ...new Map(found.map(([path]) => [path, today.value("module", path) ?? ""])),
     ];
-    const uses = this.#usesOf(revision, before, loaded);
+    const uses = this.#usesOf(calls, before, loaded);
     // The answer is stored, since outlining a large package takes seconds.
     const key = hash("sha256", JSON.stringify([before, now, uses]));
     return (
@@ -68,7 +72,11 @@ export class ModuleEdits {
   }
 
   /** Undefined if nothing is known of how calls used the code. */
-  #usesOf(revision: number, modules: Versions, loaded: Versions): CodeUse[] | undefined {
+  #usesOf(
+    { revision, isUnfinished }: Calls,
+    modules: Versions,
+    loaded: Versions,
+  ): CodeUse[] | undefined {
     const { map, code, record, observations } = this.#sources;
     const uses = observations.uses.get(revision) ?? [];
     const mainPath = code.mainSource?.path;
@@ -76,9 +84,7 @@ export class ModuleEdits {
     if (getPythonInfo(map.fn) !== undefined && !isRecorded) return undefined;
     // A process that was not observed may have run any function.
     const hasGaps =
-      record.revisions.get(revision)?.gap ||
-      observations.hasGaps(revision) ||
-      observations.unfinishedRevisions.has(revision);
+      record.revisions.get(revision)?.gap || observations.hasGaps(revision) || isUnfinished;
     return [
       ...uses,
       ...loaded.map(([path]): CodeUse => [path, "ran", ""]),

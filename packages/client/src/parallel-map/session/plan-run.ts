@@ -228,7 +228,7 @@ function equalVersions({ versions, plan, code, files }: Comparison): string[] {
   const isEqual = ([revision, codeHash]: Comparison["versions"][number]) =>
     codeHash !== version &&
     plan.keptRevisions.has(revision) &&
-    files.evidence.areEditsHarmless(codeHash, version, revision);
+    files.evidence.areEditsHarmless(codeHash, version, { revision });
   return [...new Set(versions.filter(isEqual).map(([, codeHash]) => codeHash))];
 }
 

@@ -1,0 +1,83 @@
+// Reads the records of a call while it runs, and has them written when there are new ones. A call may be
+// killed at any moment, and the files that it leaves, such as a checkpoint, must then still have a known maker.
+import { orElse } from "@acme/runtime/values";
+import { runningRecordLimits } from "../limits.js";
+import { type NodeRecorder, unrecorded } from "../observe/node-records.js";
+import type { CallRecords } from "../task-context.js";
+
+/** The records of one process of a call, as last read. */
+interface Source {
+  read: (() => CallRecords) | undefined;
+  records: CallRecords | undefined;
+}
+
+export class RunningRecords {
+  /** For how long nothing is written, so that quick calls cost nothing. */
+  quietMs: number = runningRecordLimits.quietMs;
+  readonly #write: (ofProcesses: readonly CallRecords[]) => boolean;
+  readonly #sources: Source[] = [];
+  #recorder: NodeRecorder | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #startMs = 0;
+  #spentMs = 0;
+  #hasNews = true;
+
+  /** @param write - returns false if the call has not begun */
+  constructor(write: (ofProcesses: readonly CallRecords[]) => boolean) {
+    this.#write = write;
+  }
+
+  /** @param recorder - present if the call is a JavaScript function */
+  start(recorder: NodeRecorder | undefined): void {
+    this.#startMs = Date.now();
+    this.#recorder = recorder;
+    this.#timer = setInterval(() => this.#writeIfDue(), runningRecordLimits.tickMs).unref();
+    recorder?.onRecord(() => {
+      this.#hasNews = true;
+      this.#writeIfDue();
+    });
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+    this.#recorder?.onRecord(undefined);
+  }
+
+  /** Adds a process of the call. Returns the function to call at its end, while `read` still works. */
+  follow(read: () => CallRecords): () => void {
+    const source: Source = { read, records: undefined };
+    this.#sources.push(source);
+    return () => {
+      // A JavaScript function goes on after its program has ended, and a start may be stopped just then.
+      if (this.#recorder !== undefined || this.quietMs === 0) unrecorded(() => this.#read(source));
+      source.read = undefined;
+    };
+  }
+
+  writeNow(): void {
+    const beforeMs = Date.now();
+    // A full disk must not fail the call. The next tick tries again.
+    orElse(() => unrecorded(() => this.#writeNews()), undefined);
+    this.#spentMs += Date.now() - beforeMs;
+  }
+
+  #writeIfDue(): void {
+    const { allowedMs, allowedShare } = runningRecordLimits;
+    const ageMs = Date.now() - this.#startMs;
+    if (ageMs >= this.quietMs && this.#spentMs <= allowedMs + allowedShare * ageMs) this.writeNow();
+  }
+
+  #writeNews(): void {
+    for (const source of this.#sources) this.#read(source);
+    if (this.#hasNews)
+      this.#hasNews = !this.#write(this.#sources.flatMap(({ records }) => records ?? []));
+  }
+
+  /** Python erases its records when it answers, so fewer records than before are no news. */
+  #read(source: Source): void {
+    const records = source.read?.();
+    if (records === undefined || records.text.length <= (source.records?.text.length ?? -1)) return;
+    source.records = records;
+    this.#hasNews = true;
+  }
+}
