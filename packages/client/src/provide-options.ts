@@ -80,6 +80,8 @@ export interface ProvideOptions extends MapJobOptions {
   readonly delayedStart?: { hasCome: boolean } | undefined;
   /** @internal Whether calls differ in size. If so, `needs` describes the largest call. */
   readonly callsDiffer?: boolean | undefined;
+  /** @internal Whether calls continue from their checkpoints, and so may outlast their jobs. */
+  readonly continuesCalls?: boolean | undefined;
   /** @internal For errors: the calls that `needs` come from, such as `row 4 (64 GB)`. */
   readonly neededBy?: string | undefined;
   /** @internal The request for a provider without batch jobs, whose one cluster has to run calls of all sizes. */
@@ -120,6 +122,7 @@ export const provideNames = Object.keys({
   isOneOfSeveral: true,
   delayedStart: true,
   callsDiffer: true,
+  continuesCalls: true,
   neededBy: true,
   singleClusterRequest: true,
   optionStyle: true,

@@ -23,6 +23,7 @@ export const clusterOptionNames = {
   drainTimeoutMs: true,
   sharesQuota: true,
   delayedStart: true,
+  continuesCalls: true,
   logLevel: true,
 } as const satisfies Record<ClusterOptionName, true>;
 
@@ -54,6 +55,8 @@ export interface JobQueueOptions extends JobOptions {
    * Detached runs store all these options, so a renamed one would stop the runs of earlier versions.
    */
   delayedStart?: { hasCome: boolean } | undefined;
+  /** @internal Whether a map's calls continue from their checkpoints, so that jobs are meant to reach their limit. */
+  continuesCalls?: boolean | undefined;
   /** Minimum level of the log messages printed to stderr; default `"warn"`. */
   logLevel?: "info" | "warn" | "error" | "silent" | undefined;
 }

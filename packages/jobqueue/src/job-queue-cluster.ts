@@ -113,6 +113,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
         ...(startMs && { startMs }),
         ...(drainMs && { drainMs }),
         sharesQuota: options.sharesQuota === true,
+        continuesCalls: options.continuesCalls === true,
         ...(driver.arraySize && { arraySize: driver.arraySize }),
         ...(driver.pollMs && pollIntervals(driver.pollMs)),
       },

@@ -52,6 +52,8 @@ export const reconcileLimits = {
   inheritedRefusals: 5,
   /** Whether to wait for quota even with no jobs in the queue, since the map's other clusters may be using it. */
   sharesQuota: false,
+  /** Whether tasks continue from their checkpoints in further jobs, so that a time limit loses no work. */
+  continuesCalls: false,
   /**
    * In a detached run, the minimum time between submitting a job and submitting its replacement. The index
    * is the number of consecutive replacements without progress. Past the last entry, jobs are no longer

@@ -11,6 +11,16 @@ it("names the limit that has ended a job without notice", () => {
   expect(bench.poll().log).toEqual([advice]);
 });
 
+it("gives no advice if calls continue from their checkpoints", () => {
+  const { bench, refs } = running(1, { limits: { continuesCalls: true } });
+  bench.setStatus(refs[0]!, { startMs: bench.nowMs, endMs: bench.nowMs + 3_600_000 });
+  bench.poll();
+  const bySlot = new Map(bench.workers);
+  expect(bench.do({ type: "workers", bySlot, nextTaskMs: 7_200_000 }).log).toEqual([]);
+  bench.setStatus(refs[0]!, { state: "ended", outcome: "timeout" });
+  expect(bench.poll().log).toEqual([{ level: "info", text: expect.stringMatching(/time limit$/) }]);
+});
+
 it.each([
   [true, "completed", [advice]],
   [false, "completed", []],

@@ -74,7 +74,7 @@ function leadTimes(turn: StepContext, totalMs: number, margin: number): LeadTime
 }
 
 function warnLongTasks({ state, out }: StepContext, totalMs: number): void {
-  if (state.hasWarnedOfLength) return;
+  if (state.hasWarnedOfLength || state.limits.continuesCalls) return;
   state.hasWarnedOfLength = true;
   const [taskMinutes, jobMinutes] = [state.nextTaskMs, totalMs].map((ms) =>
     Math.round(ms / 60_000),

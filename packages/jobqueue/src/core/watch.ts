@@ -220,8 +220,9 @@ const isBlameless = ({ phase }: Slot, outcome: BatchOutcome | "lost" | null): bo
     phase !== "queued" &&
     phase !== "starting");
 
+const expectedLimitText = "timeout, at its time limit";
 const timeLimitText =
-  "timeout, at its time limit. Running tasks were interrupted; one that takes longer than a job " +
+  `${expectedLimitText}. Running tasks were interrupted; one that takes longer than a job ` +
   "needs a longer walltime, unless it continues from checkpoints";
 
 /** Whether a job hit its time limit. Also checks the time, since not all batch systems report the cause. */
@@ -258,7 +259,8 @@ function onJobEnded(turn: StepContext, slot: Slot, outcome: BatchOutcome | "lost
   // Workers also leave on the signal that announces the limit; their job then looks completed.
   const wasInterrupted = outcome === "timeout" || (slot.leaveReason === "expired" && slot.hasWork);
   if (wasInterrupted && (slot.leaveReason ?? "expired") === "expired") {
-    recordEnd(turn, jobName(slot), timeLimitText, "warn");
+    if (state.limits.continuesCalls) recordEnd(turn, jobName(slot), expectedLimitText, "info");
+    else recordEnd(turn, jobName(slot), timeLimitText, "warn");
     return;
   }
   if (slot.leaveReason !== null) return;

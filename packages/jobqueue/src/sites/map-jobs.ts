@@ -66,8 +66,9 @@ export function jobOptionsFor(system: BatchSystem, request: ProvideOptions) {
   const resources = share && { ...configured.resources, ...share };
   const gpus = needs?.gpus && Math.ceil(needs.gpus);
   const options = { jobName, walltime, account, jobScriptPrologue, gpus, resources, scheduler };
-  const { isOneOfSeveral: sharesQuota, delayedStart } = request;
-  return { options: definedOnly({ ...options, sharesQuota, delayedStart }), configured };
+  const { isOneOfSeveral: sharesQuota, delayedStart, continuesCalls } = request;
+  const ofMap = { sharesQuota, delayedStart, continuesCalls };
+  return { options: definedOnly({ ...options, ...ofMap }), configured };
 }
 
 /**

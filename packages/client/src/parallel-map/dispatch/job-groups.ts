@@ -125,6 +125,7 @@ export function groupClusterRequest(
     script,
     ranks,
     delayedStart,
+    ...(options.checkpoints && { continuesCalls: true }),
     mostWorkers: options.nWorkers,
     jobName: fn.name || "anonymous",
   };
