@@ -79,6 +79,11 @@ describe("fileActivity", () => {
     ["test -e out || echo 1 > out", { outputs: ["made out"] }],
     ["test -d data; test -e data/a; cat data/a", { used: readsA }],
     ["echo data/*", { used: ["listing data = a,b,deep/"] }],
+    ["echo data/*/", { used: ["listing data = a,b,deep/", "path data/deep = folder"] }],
+    [
+      "test -d data/a/ || test -d data/b/. || test -d data/c/ || true",
+      { used: ["path data/a = file", "path data/b = file", "path data/c = absent"] },
+    ],
     ["mkdir w; echo w/*", { outputs: ["folder w"] }],
     ["readlink link", { used: ["link link = data/deep"] }],
     ["sh fit.sh; ./fit", { used: ["code fit", "code fit.sh"] }],

@@ -180,6 +180,7 @@ class Reducer {
     else if (kind === "O") this.#runReads.set(path, this.#runReads.get(path) ?? otherPath);
     else if (kind === "Z") this.#measured.set(path, this.#measured.get(path) ?? stats?.size ?? 0);
     else if (kind === "J") this.#addResolved(record.path, otherPath);
+    else if (kind === "N" && /\/\.?$/.test(record.path)) this.#addMissingFolder(path);
     else if (kind === "I")
       this.#addSoftware(
         path,
@@ -191,6 +192,16 @@ class Reducer {
         path,
         otherPath: otherPath.startsWith("/") ? normalizePath(otherPath) : otherPath,
       });
+  }
+
+  /** A test of `name/` also fails if that is a file, which must then not count as absent. */
+  #addMissingFolder(path: string): void {
+    const stats = statOf(path);
+    if (stats === undefined || stats.isDirectory())
+      this.#addFileRecord({ kind: "N", path, otherPath: "" });
+    // Shells test every entry like this to expand a pattern, and a listing already tells the types.
+    else if (!this.#listed.has(dirname(path)))
+      this.#addFileRecord({ kind: "T", path, otherPath: "f", stats });
   }
 
   #addFileRecord(record: FileRecord): void {
