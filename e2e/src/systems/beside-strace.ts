@@ -3,7 +3,7 @@
 //
 // A case has the folders `project`, where it runs, and `storage`, which hold the user's files, and `home` and
 // `software`, which hold none. `fixtures/tool-scripts.txt` describes its optional scripts.
-import { dirname, join, relative, resolve } from "node:path";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import { expect } from "vitest";
 import { commonFiles, readScriptCases, type ScriptCase } from "../slurm/beside-sbatch.js";
 import { type LoginShell, type ShellOutcome, UserFolder } from "../slurm/login-shell.js";
@@ -140,6 +140,19 @@ export class TracedProject {
   }
 }
 
+/** Checks that an update stops at the earlier outputs that a tool reads, and deletes them as the error says. */
+async function removeReusedOutputs(
+  project: TracedProject,
+  options: string,
+  paths: readonly string[],
+): Promise<void> {
+  expect((await project.submit(options)).exitCode).toBe(1);
+  const report = (await project.run("acme results job.sh 2>&1 || true")).join("\n");
+  expect(report).toContain("StaleOutputError");
+  for (const path of paths) expect(report).toContain(basename(path));
+  await project.run(`rm ${paths.map(quoted).join(" ")}`);
+}
+
 /** @param options - further options of `acme sbatch` */
 export async function expectSameAsStrace(
   shell: LoginShell,
@@ -183,6 +196,7 @@ export async function expectSameAsStrace(
   const {
     "../correct": correct = `echo >> ${quoted(`../${rarest}`)}`,
     "../upgrade": upgrade = "",
+    "../reused": reused = "",
   } = one.files;
   const list = inputs.map(quoted).join(" ");
   const sums = () => project.run(`cd ..; sha256sum ${list} 2>/dev/null || true`);
@@ -194,7 +208,9 @@ export async function expectSameAsStrace(
   expect(corrected).toHaveLength(1);
   // New software is a doubt, and so is a list that has only grown.
   const doubts = upgrade ? "--accept-changes" : "--redo doubtful";
-  const update = await project.submit(`${options} --update ${doubts}`);
+  const updateOptions = `${options} --update ${doubts}`;
+  if (reused) await removeReusedOutputs(project, updateOptions, reused.trim().split("\n"));
+  const update = await project.submit(updateOptions);
   expect([update.exitCode, update.indices], update.stderr).toEqual([
     0,
     corrected.flatMap(readersOf),
