@@ -250,10 +250,10 @@ function inputRows({ inputs, fromPython }: RunDescription): [string, string][] {
 const valueKey = (value: unknown): string => JSON.stringify(value) ?? "";
 
 function timeRows(run: RunDescription): [string, string][] {
-  const { totalSeconds, slowest, done, failed } = run;
-  if (slowest === null) return [];
+  const { totalSeconds, meanSeconds, slowest } = run;
+  if (slowest === null || meanSeconds === null) return [];
   const { index, seconds } = slowest;
-  const mean = secondsText(totalSeconds / (done + failed));
+  const mean = secondsText(meanSeconds);
   return [
     ["time", `${secondsText(totalSeconds)} in all calls, ${mean} on average`],
     [

@@ -74,6 +74,7 @@ export { ScriptWatch, type SubmittedScripts } from "./map/edited-scripts.js";
 export type { SentProgram } from "./map/enter-program.js";
 export { hashFile } from "./map/hash-file.js";
 export { type CallJob, returnResults, type SentCalls } from "./map/make-calls.js";
+export { missedUsageIn } from "./map/missed-usage.js";
 export type { WatchRules } from "./map/session-watch.js";
 export { setUpExecutor } from "./map/set-up-executor.js";
 export { isProgramsVariable } from "./map/variable-changes.js";

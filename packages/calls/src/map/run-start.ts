@@ -10,6 +10,7 @@ import { takeTurn } from "../starts/take-turn.js";
 import { CallStart } from "./call-start.js";
 import type { CallsReport } from "./calls-report.js";
 import type { CallJob, SentCalls } from "./make-calls.js";
+import { usageOfStarts } from "./missed-usage.js";
 
 /** @param sent - has one call */
 export async function runAsStart<Job extends CallJob>(
@@ -27,7 +28,11 @@ export async function runAsStart<Job extends CallJob>(
   try {
     start = new CallStart(turn, watch.revision, time);
     const startJob = { ...job, context: { ...context, start } };
-    return await start.finish(await run(startJob, missedResult(turn.earlier, watch)));
+    const report = await start.finish(await run(startJob, missedResult(turn.earlier, watch)));
+    const usage = report.usages?.[0] === "found" && usageOfStarts(turn.earlier, watch.revision);
+    if (!usage) return report;
+    const where = { worker: "", host: usage.host, jobId: usage.job ?? "" };
+    return { ...report, where, durationsMs: [usage.ms], usages: [null] };
   } catch (error) {
     await (start?.stop() ?? turn.file.close());
     // The map would count the interruption, whereas these calls go on for as long as they make progress.

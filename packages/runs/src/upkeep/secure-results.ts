@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { inspectFile, syncFolder } from "@acme/hdf5";
 import { existsNow, makeSubfolder, removeFileSync } from "@acme/runtime/files";
 import { fieldsIn } from "../container/container.js";
-import type { DoneEntry, Journal } from "../records/journal.js";
+import type { CallMetadata, DoneEntry, Journal } from "../records/journal.js";
 import type { Ownership } from "../records/run-owner.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
 import { promote } from "./staged-results.js";
@@ -20,6 +20,8 @@ interface SecureOptions {
    * files and staging folders, which is safe only while no worker is running.
    */
   readonly removes: "nothing" | "broken" | "left-over";
+  /** Returns what else is known of a call whose result has no journal entry. */
+  readonly metadataOf?: ((id: number, revision: number) => CallMetadata | undefined) | undefined;
 }
 
 /**
@@ -30,7 +32,7 @@ export async function secureResults(
   state: RunState,
   calls: readonly CallState[],
   journal: Journal,
-  { owner, restores, removes }: SecureOptions,
+  { owner, restores, removes, metadataOf }: SecureOptions,
 ): Promise<Map<number, StoredResult>> {
   const { paths } = state.storedRun;
   const results = new Map<number, StoredResult>();
@@ -50,7 +52,8 @@ export async function secureResults(
       results.set(id, newest);
       continue;
     }
-    const entry = toDoneEntry(id, { ...newest, written });
+    const metadata = newest.entry === undefined && metadataOf?.(id, newest.revision);
+    const entry = { ...metadata, ...toDoneEntry(id, { ...newest, written }) };
     if (newest.place !== "staging") journal.add(entry);
     // An attempt that ran out of room may have moved it already.
     else if (existsNow(join(newest.folder, entry.file)))

@@ -4,6 +4,7 @@
 
 import { rename } from "node:fs/promises";
 import { basename } from "node:path";
+import { missedUsageIn } from "@acme/calls";
 import {
   acceptPlan,
   deleteReplaced,
@@ -57,6 +58,7 @@ export async function acceptRun(
       owner,
       restores: !isContainerComplete,
       removes,
+      metadataOf: missedUsageIn(nextRun.paths.records),
     });
     const keptContainer = await keepContainer(run);
     if (planned !== undefined) {

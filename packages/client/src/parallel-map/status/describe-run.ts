@@ -63,6 +63,8 @@ export interface RunDescription {
   readonly ofEarlierCode: number;
   /** Total duration in seconds of the last attempt of every finished call, with all its starts. */
   readonly totalSeconds: number;
+  /** Average of those durations, without the calls whose duration was not recorded; null if none was. */
+  readonly meanSeconds: number | null;
   /** The call that took longest, with its `taskId` if that differs from its index; null if none. */
   readonly slowest: {
     readonly index: number;
@@ -293,13 +295,16 @@ function countOfEarlierCode(results: readonly StoredResult[], { run }: StoredRun
 function summarizeDurations(
   calls: readonly CallState[],
   identifyCall: ReturnType<typeof makeCallIdentifier>,
-): Pick<RunDescription, "totalSeconds" | "slowest"> {
-  const times = calls.map(({ result, failure }) => (result?.entry ?? failure)?.ms ?? 0);
-  const longestMs = times.reduce((a, b) => Math.max(a, b), 0);
+): Pick<RunDescription, "totalSeconds" | "meanSeconds" | "slowest"> {
+  const times = calls.map(({ result, failure }) => (result?.entry ?? failure)?.ms);
+  const known = times.filter((ms) => typeof ms === "number");
+  const totalMs = known.reduce((a, b) => a + b, 0);
+  const longestMs = known.reduce((a, b) => Math.max(a, b), 0);
   const index = times.indexOf(longestMs);
   const seconds = (ms: number) => Math.round(ms * 1e3) / 1e6;
   return {
-    totalSeconds: seconds(times.reduce((a, b) => a + b, 0)),
+    totalSeconds: seconds(totalMs),
+    meanSeconds: known.length > 0 ? seconds(totalMs / known.length) : null,
     slowest: longestMs > 0 ? { ...identifyCall(index), seconds: seconds(longestMs) } : null,
   };
 }
