@@ -87,6 +87,10 @@ itInSoak("process reuse changes no result in 200 random steps", { timeout: 1_800
   expectFrontTests(pythonFor(context), "test_reuse_sequence", "test_reuse.Memory"),
 );
 
+it("offers an Executor", { timeout: 900_000 }, (context) =>
+  expectFrontTests(pythonFor(context), isSoak ? "test_executor" : "test_executor.Quick"),
+);
+
 it("works as a joblib backend", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_joblib"),
 );

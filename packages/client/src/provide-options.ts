@@ -45,6 +45,8 @@ export interface ProvideOptions extends MapJobOptions {
   readonly mostWorkers?: number | undefined;
   /** Number of calls to run, and so the most workers that are useful. */
   readonly calls?: number | undefined;
+  /** If calls are submitted while the map runs, the number for which the first jobs are requested. */
+  readonly firstCalls?: number | undefined;
   /** Partition (queue) to use; ignored by systems that have none. */
   readonly partition?: string | undefined;
   /** Memory of one worker, such as `"8 GB"`. */
@@ -112,6 +114,7 @@ export const provideNames = Object.keys({
   workers: true,
   mostWorkers: true,
   calls: true,
+  firstCalls: true,
   partition: true,
   memPerWorker: true,
   host: true,

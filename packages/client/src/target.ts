@@ -56,6 +56,8 @@ export interface BatchJobs {
   readonly memoryBytes: number | undefined;
   /** The number of workers in all jobs that are queued, running or shutting down. */
   readonly workers: number;
+  /** The most workers that it may have, once that has been set. */
+  readonly mostWorkers: number | undefined;
   /** Resolves with the reason if the cluster has given up submitting, and has no job left or never had a worker. */
   readonly failedStart: Promise<string>;
   /** Starts scaling to one job per remaining task; by default between 1 and the initial number of jobs. */

@@ -83,6 +83,10 @@ export class MapBatchJobs implements BatchJobs {
     return this.#failedStart.promise;
   }
 
+  get mostWorkers(): number | undefined {
+    return this.#bounds?.maximum;
+  }
+
   get workers(): number {
     const jobs = this.#cluster
       .jobs()
@@ -112,7 +116,7 @@ export class MapBatchJobs implements BatchJobs {
   keepIdle(request: ProvideOptions, idleMs: number): void {
     const maximum = Math.max(
       this.#bounds?.maximum ?? this.#cluster.nWorkers,
-      mapWorkerCount(request) ?? 1,
+      mapWorkerCount({ ...request, firstCalls: undefined }) ?? 1,
     );
     // The next map gets a new chance.
     if (this.#stopReason !== undefined) this.#failedStart = deferred();

@@ -155,6 +155,7 @@ export type {
   ServeEvent,
   ServeRequest,
   StoredRequest,
+  SubmittedCall,
   VariablesRequest,
 } from "./serve-messages.js";
 export {

@@ -25,6 +25,8 @@ export interface PickledFunction {
   /** The folder that holds `files`. The first file is the archive, and the rest are its large buffers. */
   readonly folder: string;
   readonly files: readonly string[];
+  /** For a growing map that stores nothing, the archive itself in base64. `files` then does not name it. */
+  readonly archive?: string | undefined;
   /** The arguments that are passed by position, in their order. */
   readonly positional: readonly string[];
   /** Folders with the user's modules. Relative paths are resolved against the working directory. */
@@ -118,6 +120,25 @@ export interface PlaceRequest {
   readonly cleanupThresholdDays?: number | undefined;
   /** True if the map's results are not stored as files. */
   readonly isTemporary?: boolean | undefined;
+  /** True if the folder is for growing maps, and stays until `endMaps`. */
+  readonly isHeld?: boolean | undefined;
+}
+
+/** A call of a growing map. It carries its function, since that may differ from the map's first. */
+export interface SubmittedCall {
+  /** The `position` of the event that tells its outcome. */
+  readonly id: number;
+  /** Identifies the call in its run, and differs between equal calls. Empty if nothing is stored. */
+  readonly key: string;
+  readonly labels: Readonly<Record<string, unknown>>;
+  readonly references: Readonly<Record<string, string>>;
+  readonly positional: readonly string[];
+  /** Gives equal calls different random streams. */
+  readonly repeat: number;
+  /** The entries of its archive by name, as indexes into the request's `entries`. */
+  readonly entries: Readonly<Record<string, number>>;
+  /** The folder of its large buffers. */
+  readonly folder: string;
 }
 
 type Options = Readonly<Record<string, unknown>>;
@@ -166,7 +187,16 @@ export type ServeRequest = {
       readonly site: "local" | "slurm" | "esi" | "bic";
       readonly options: Options;
     }
-  | { readonly op: "interrupt" | "endJobs" }
+  | { readonly op: "grow"; readonly map: PickledMap; readonly options: Options }
+  | {
+      readonly op: "submit";
+      /** The `id` of the request `grow`. */
+      readonly map: number;
+      readonly entries: readonly string[];
+      readonly calls: readonly SubmittedCall[];
+    }
+  | { readonly op: "finish"; readonly map: number }
+  | { readonly op: "interrupt" | "endJobs" | "endMaps" }
 );
 
 /** A line that `acme serve` writes while it works on a request. */
@@ -194,4 +224,23 @@ export type ServeEvent =
       readonly position: number;
       readonly recipe?: string | undefined;
       readonly isTrusted: boolean;
-    };
+      /** How long a submitted call took, unless it was stored before. */
+      readonly ms?: number | undefined;
+    }
+  /** A submitted call has failed. `exception` is the base64 of a pickle, if Python could make one. */
+  | {
+      readonly event: "failed";
+      readonly position: number;
+      readonly code: string;
+      readonly message: string;
+      readonly exception?: string | undefined;
+    }
+  /** A growing map has stopped, and its calls get no further events. */
+  | {
+      readonly event: "stopped";
+      readonly map: number;
+      readonly code: string;
+      readonly message: string | undefined;
+    }
+  /** How many submitted calls can run at once. */
+  | { readonly event: "slots"; readonly count: number };

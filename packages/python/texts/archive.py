@@ -12,6 +12,7 @@ Reading them also fills ``__main__``. ``docs/reference/serve.md`` describes the 
 from __future__ import annotations
 
 import ast
+import binascii
 import gc
 import importlib.machinery
 import io
@@ -25,7 +26,7 @@ import sys
 import types
 import weakref
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import IO, Any
 
 from . import context_reads, generators, set_up
 
@@ -37,15 +38,23 @@ class Entries:
         import zipfile
 
         self._spec = spec
-        with self._open(spec["files"][0]) as file:
+        #: The archive of a map that stores nothing comes with its description.
+        self._bytes = binascii.a2b_base64(spec.get("archive", ""))
+        with self._open_archive() as file:
             self._archive = zipfile.ZipFile(file)
-        self.names = set(self._archive.namelist())
+        self._names = set(self._archive.namelist())
+        #: What the current call has brought along, if it was submitted to a growing map.
+        self._carried: Mapping[str, Any] = {}
         #: The entries read by the previous call and by the current call.
         self._last: dict[str, bytes] = {}
         self._used: dict[str, bytes] = {}
         self.maps: list[weakref.ref[mmap.mmap]] = []
 
-    def begin_call(self) -> None:
+    def __contains__(self, name: str) -> bool:
+        return name in self._carried.get("entries", self._names)
+
+    def begin_call(self, carried: Mapping[str, Any]) -> None:
+        self._carried = carried
         self._last, self._used = self._used, {}
         # Collect garbage, since reference cycles could keep the previous call's memory-mapped
         # files, and their modified pages, alive.
@@ -55,16 +64,18 @@ class Entries:
         self.maps.clear()
 
     def read(self, name: str) -> bytes:
+        if name in self._carried.get("entries", ()):
+            return bytes(self._carried["entries"][name])
         data = self._used.get(name) or self._last.get(name)
         if data is None:
             # Reopen the archive for each read, since NFS cannot delete a folder with an open file.
-            with self._open(self._spec["files"][0]) as self._archive.fp:
+            with self._open_archive() as self._archive.fp:
                 data = self._archive.read(name)
         self._used[name] = data
         return data
 
     def buffer(self, name: str) -> Any:
-        if name in self.names:
+        if name in self:
             return bytearray(self.read(name))
         # Map the file copy-on-write, so that processes share its unmodified pages.
         with self._open(name) as file:
@@ -72,8 +83,12 @@ class Entries:
         self.maps.append(weakref.ref(mapped))
         return mapped
 
-    def _open(self, name: str) -> io.BufferedReader:
-        path = os.path.join(self._spec["folder"], name)
+    def _open_archive(self) -> IO[bytes]:
+        return io.BytesIO(self._bytes) if self._bytes else self._open(self._spec["files"][0], True)
+
+    def _open(self, name: str, is_of_map: bool = False) -> IO[bytes]:
+        folder = (self._spec if is_of_map else self._carried or self._spec)["folder"]
+        path = os.path.join(folder, name)
         try:
             return open(path, "rb")
         except FileNotFoundError:
@@ -109,11 +124,14 @@ class Archive:
     def __init__(self, spec: dict[str, Any]) -> None:
         self.entries = Entries(spec)
         #: False for archives of version 0.3.0, which pickled function and arguments separately.
-        self._has_layers = "shared" in self.entries.names
+        self._has_layers = "shared" in self.entries
         #: The last call's copies of the generators that several calls have; see ``streams.py``.
         self.generators: Sequence[tuple[Any, ...]] = ()
         #: The variables of ``__main__`` after the initializer.
         self.variables: dict[str, Any] = {}
+        self._add_sources()
+
+    def _add_sources(self) -> None:
         for filename, lines in json.loads(self.entries.read("sources")).items():
             linecache.cache[filename] = (0, None, lines, filename)
 
@@ -133,19 +151,23 @@ class Archive:
             initializer(*args)
         self.variables = dict(vars(self._main))
 
-    def load(self, references: Mapping[str, str]) -> tuple[Any, dict[str, Any]]:
+    def load(
+        self, references: Mapping[str, str], carried: Mapping[str, Any] | None = None
+    ) -> tuple[Any, dict[str, Any]]:
         """Returns fresh copies of the function and of its arguments, by name."""
         identity = references
         references = {k: one for k, one in references.items() if k != generators.REPEAT}
         if not self._has_layers:
-            self.entries.begin_call()
+            self.entries.begin_call({})
             function = _Layer(self.entries, "function").value
             return function, {name: self._value(one, ()) for name, one in references.items()}
         scope = vars(self._main)
         for name in reversed([one for one in scope if one not in self.variables]):
             del scope[name]
         scope.update(self.variables)
-        self.entries.begin_call()
+        self.entries.begin_call(carried or {})
+        if carried and "sources" in self.entries:
+            self._add_sources()
         shared = _Layer(self.entries, "shared", [self._process])
         self.generators = shared.value.get("generators", ())
         for _, generator, root, _ in self.generators:
@@ -154,7 +176,7 @@ class Archive:
         layers = [self._process, shared]
         function, values = shared.value["function"], shared.value["arguments"]
         linked = linked_entry({k: one for k, one in references.items() if k not in values})
-        if linked in self.entries.names:
+        if linked in self.entries:
             values.update(_Layer(self.entries, linked, layers).value)
         # Archives of 0.5.0 do not have the order of the keywords.
         names = [name for name in shared.value.get("order", references) if name in references]

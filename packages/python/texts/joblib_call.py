@@ -2,23 +2,16 @@
 
 from __future__ import annotations
 
-import binascii
-import contextlib
-import traceback
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
-from . import pickler
+from . import exceptions
 
 #: The columns that are not arguments. No parameter can have such a name.
 FUNCTION, CALLBACKS, ORDER = "(function)", "(callbacks)", "(order of keywords)"
 #: These two do not identify a call. The first has the wrapper of scikit-learn and the backend for
 #: nested calls, and the second the arguments that only say how far a search has come.
 CONTEXT, BOOKKEEPING = "(context)", "(bookkeeping)"
-#: A larger exception is reported by its name and message alone.
-EXCEPTION_BYTES = 2**20
-#: Of a longer traceback, the end is sent.
-TRACEBACK_CHARS = 50_000
 
 
 class Absent:
@@ -50,40 +43,5 @@ class JoblibCall:
             kind, state = wrapper
             function = kind(function)
             vars(function).update(state)
-        try:
-            with joblib.parallel_config(backend=backend, n_jobs=n_jobs):
-                return function(*args, **given)
-        except BaseException as error:
-            _attach_pickle(error)
-            raise
-
-
-def _attach_pickle(error: BaseException) -> None:
-    """Lets ``serve.py`` send the exception, which ``Parallel`` must raise, and its traceback."""
-    text = ""
-    # A long chain of causes can exceed the recursion limit.
-    with contextlib.suppress(Exception):
-        # The first frame is this file's.
-        frames = error.__traceback__ and error.__traceback__.tb_next
-        text = "".join(traceback.format_exception(type(error), error, frames))
-    with contextlib.suppress(Exception), _without_origin(error):
-        data = pickler.dumps((error, text[-TRACEBACK_CHARS:]))
-        if len(data) <= EXCEPTION_BYTES:
-            vars(error)["__acme_pickle__"] = binascii.b2a_base64(data).decode()
-
-
-@contextlib.contextmanager
-def _without_origin(error: BaseException) -> Iterator[None]:
-    """Once Dask is imported, an exception is pickled with its frames and causes. Those may be too
-    deep or hold a lock, and the text of the traceback has them anyway.
-    """
-    names = ("__traceback__", "__context__", "__cause__", "__suppress_context__")
-    saved = {name: getattr(error, name) for name in names}
-    for name in names[:-1]:
-        # Unlike setattr, this also works for a frozen dataclass.
-        BaseException.__setattr__(error, name, None)
-    try:
-        yield
-    finally:
-        for name, value in saved.items():
-            BaseException.__setattr__(error, name, value)
+        with exceptions.sending(), joblib.parallel_config(backend=backend, n_jobs=n_jobs):
+            return function(*args, **given)

@@ -11,9 +11,12 @@ import sys
 from collections.abc import Mapping
 from typing import Any
 
-from . import archive, missing_names, pools, settings, source
+from . import archive, exceptions, generators, missing_names, pools, settings, source
 from .openers import after_import, remove_callbacks
 from .streams import Streams
+
+#: Among the references of a call of a growing map, the entries of its archive.
+CARRIED = "(carried)"
 
 
 class Function:
@@ -29,6 +32,8 @@ class Function:
         self._kernel_names: list[str] = []
         #: The variables and arguments that hold a memmap which is open for writing.
         self._memmaps: list[str] = []
+        #: What a call of a growing map has brought along: its function and arguments.
+        self._carried: dict[str, Any] = {}
 
     def find(self) -> None:
         """Loads the function's imports now, so that they are not attributed to the first call."""
@@ -40,7 +45,7 @@ class Function:
             )
         self._archive = archive.Archive(self._spec)
         entries = self._archive.entries
-        kernel = json.loads(entries.read("kernel")) if "kernel" in entries.names else {}
+        kernel = json.loads(entries.read("kernel")) if "kernel" in entries else {}
         self.cells, self._kernel_names = kernel.get("cells", {}), kernel.get("names", [])
         self._memmaps = kernel.get("memmaps", [])
         for name in kernel.get("settings", ()):
@@ -60,13 +65,19 @@ class Function:
         """Stops applying this map's settings, before the process serves another."""
         remove_callbacks(self)
 
+    def begin_call(self, references: dict[str, Any], repeat: int) -> None:
+        """Leaves in ``references`` what identifies the call."""
+        self._carried = references.pop(CARRIED, {})
+        references[generators.REPEAT] = str(self._carried.get("repeat", repeat))
+
     def call(self, references: Mapping[str, str]) -> Any:
         function = source.Function(None, {"name": self._name})
-        function._found, keywords = self._archive.load(references)
-        self._streams.add_copies(self._archive.generators)
-        pools.current_call = self._spec, dict(references)
-        args = [keywords.pop(name) for name in self._spec["positional"]]
-        return function.call(*args, **keywords)
+        with exceptions.sending() if self._carried else contextlib.nullcontext():
+            function._found, keywords = self._archive.load(references, self._carried)
+            self._streams.add_copies(self._archive.generators)
+            pools.current_call = self._spec, dict(references), self._carried
+            args = [keywords.pop(name) for name in (self._carried or self._spec)["positional"]]
+            return function.call(*args, **keywords)
 
     def advice(self, error: BaseException) -> list[str]:
         """Explains an error that the same call would probably not raise in the kernel."""

@@ -30,8 +30,8 @@ BOOTSTRAP = (
     "(__import__('sys')) or __import__('_acme.pools').pools.adopt(**state)"
 )
 
-#: For a notebook function: its archive, and the argument references of the running call.
-current_call: tuple[dict[str, Any], dict[str, str]] | None = None
+#: For a notebook function: its archive, and the references and entries of the running call.
+current_call: tuple[dict[str, Any], dict[str, str], dict[str, Any]] | None = None
 
 
 class Variables:
@@ -105,7 +105,7 @@ def adopt(
     descriptor: Any,
     applied: bytes,
     environment: dict[str, str] | None,
-    call: tuple[dict[str, Any], dict[str, str]] | None,
+    call: tuple[dict[str, Any], dict[str, str], dict[str, Any]] | None,
 ) -> Callable[..., Any]:
     """Sets up a spawned process, before any user object is unpickled."""
     global current_call
@@ -131,10 +131,10 @@ def adopt(
         # classes.
         from .archive import Archive
 
-        spec, references = call
+        spec, references, carried = call
         archive = Archive(spec)
         archive.initialize()
-        archive.load(references)
+        archive.load(references, carried)
         current_call = call
     return _call
 

@@ -297,7 +297,7 @@ class Calls:
         values = [pickle.loads(one[0], buffers=map(bytearray, one[1:])) for one in pickles]
         count = len(values) - len(head["keywords"])
         if self.notebook is not None:
-            values[0][generators.REPEAT] = str(head["repeat"])
+            self.notebook.begin_call(values[0], head["repeat"])
         self._variables.publish(head["environment"])
         self._observer.copy_to = self._library.append if "mayBeKilled" in head else None
         self.reports.begin()

@@ -25,6 +25,7 @@ export {
   folderListing,
   isFileDependency,
   isListedAtStart,
+  isRead,
   type RevisionRecord,
   type Today,
   type ValueDependency,
@@ -115,6 +116,7 @@ export {
   takenColumns,
 } from "./inputs/given-arguments.js";
 export { jsonText } from "./inputs/json-text.js";
+export { decodeLabel } from "./inputs/labels.js";
 export { pythonText, pythonValueText } from "./inputs/python-text.js";
 export { packLimits, recordLimits, rerunLimits, resultLimits } from "./limits.js";
 export type { CodeRecord } from "./records/code-records.js";
@@ -213,6 +215,13 @@ export {
   refOf,
 } from "./records/stored-inputs.js";
 export { readSource, type Source, storedSource, storeSources } from "./records/stored-sources.js";
+export {
+  appendSubmitted,
+  countSubmitted,
+  readSubmitted,
+  type SubmittedLine,
+  submittedArguments,
+} from "./records/submitted-calls.js";
 export { type CallUsage, type MeasuredCall, UsageColumns } from "./records/usage-columns.js";
 export { CallKills } from "./state/call-kills.js";
 export { FileSurvey, type HashFiles } from "./state/file-survey.js";
@@ -222,7 +231,7 @@ export { logReader } from "./table/call-logs.js";
 export { columnNames } from "./table/column-names.js";
 export { type NumericArray, numericArrays } from "./table/numeric-arrays.js";
 export { type OpenTable, openTable } from "./table/open-table.js";
-export { PythonValues } from "./table/python-values.js";
+export { PythonValues, type ResultForPython } from "./table/python-values.js";
 export { type RunResults, readResults } from "./table/read-results.js";
 export { readSerialized } from "./table/read-serialized.js";
 export { isResultsTable, type TableFormat, unescaped } from "./table/results-table.js";

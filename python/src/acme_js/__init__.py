@@ -35,6 +35,7 @@ from acme_js._clusters import (
     slurm_cluster_setup,
 )
 from acme_js._errors import AcmeError, MapError
+from acme_js._executor import Executor
 from acme_js._map import ParallelMap
 from acme_js._node import NodeError
 from acme_js._report import Report
@@ -48,6 +49,7 @@ __all__ = [
     "AcmeError",
     "Cluster",
     "JS",
+    "Executor",
     "JsFunction",
     "MapError",
     "NodeError",

@@ -5,24 +5,21 @@
 
 from __future__ import annotations
 
-import contextlib
 import hashlib
 import importlib
 import io
 import json
 import linecache
 import operator
-import os
 import pickle
 import sys
-import uuid
-import zipfile
-from collections.abc import Callable, Iterator, Sequence
-from typing import IO, Any
+from collections.abc import Callable, Sequence
+from typing import Any
 
 import numpy
 
 from acme_js import _arrays, _reducers
+from acme_js._archive_stores import FolderArchive, MemoryArchive
 from acme_js._arguments import Calls
 from acme_js._fingerprint import Fingerprints, has_identity
 from acme_js._programs import pickler, program
@@ -39,11 +36,9 @@ _CLASS_IDS = Call(getattr, pickler.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_CLASS
 _CLASSES = Call(getattr, pickler.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_ID")
 
 
-class Archive:
-    """Writes a map's archive. Only large buffers, not pickles, are reused from earlier maps."""
-
+class ArchiveWriter:
     def __init__(
-        self, found: Fingerprints, folder: str, syncs: bool, surroundings: Surroundings
+        self, found: Fingerprints, archive: FolderArchive | MemoryArchive, surroundings: Surroundings
     ) -> None:
         self.found, self._surroundings = found, surroundings
         #: The ids of the fingerprinted definitions, which belong in a call's ``__main__``.
@@ -51,10 +46,7 @@ class Archive:
         self.stand_ins: dict[int, Any] = {}
         #: The ids of the objects that every call has: variables and shared arguments.
         self.shared_ids = set(found.code.marks)
-        self._folder = folder
-        self._syncs = syncs
-        self._files = {f"{uuid.uuid4().hex}.zip": None}
-        self._names: set[str] = set()
+        self._archive = archive
         self._numbers: dict[str, dict[bytes, int]] = {}
 
     def write(
@@ -63,8 +55,8 @@ class Archive:
         calls: Calls,
         references: dict[str, list[str]],
         generators: list[Any],
-    ) -> list[str]:
-        """Returns the files written. ``code`` is ``(function, (initializer, initargs))``."""
+    ) -> None:
+        """``code`` is ``(function, (initializer, initargs))``."""
         function, initializer = code
         surroundings = self._surroundings
         state, settings = surroundings.state, surroundings.settings
@@ -76,31 +68,25 @@ class Archive:
         kinds = [set(map(type, values)) for values in own.values()]
         classes = [kind for one in kinds if len(one) == 1 for kind in one]
         classes = [kind for kind in classes if id(kind) in self.fingerprinted]
-        with (
-            self._publishing(next(iter(self._files))) as file,
-            zipfile.ZipFile(file, "w") as zipped,
-        ):
-            self._zipped = zipped
-            start = (*initializer, *surroundings.set_up.steps)
-            process = _Layer(self, _after(state.steps(), start))
-            # Subclasses come first, so that they are made in the order of their definitions.
-            whole = {"subclasses": surroundings.subclasses, "function": function}
-            whole.update(arguments=arguments, classes=classes, in_texts=surroundings.functions)
-            # Listed here, a generator is found by workers however deep it is in an argument.
-            lists = {"generators": generators, "order": list(columns)}
-            shared = _Layer(self, _after(state.links(), {**whole, **lists}), [process])
-            self._add("process", self._data_of(process))
-            self._add("shared", self._data_of(shared))
-            self._add_values(own, references, [process, shared])
-            for library, values in settings.items():
-                zipped.writestr(f"settings of {library}", pickler.dumps(values))
-            sources = {name: linecache.getlines(name) for name in self.found.sources}
-            zipped.writestr("sources", json.dumps(sources))
-            names = [name for name in vars(sys.modules["__main__"]) if isinstance(name, str)]
-            kernel = {"settings": list(settings), "cells": _cells(list(sources)), "names": names}
-            kernel["memmaps"] = sorted(self.found.writable_files)
-            zipped.writestr("kernel", json.dumps(kernel))
-        return list(self._files)
+        start = (*initializer, *surroundings.set_up.steps)
+        process = _Layer(self, _after(state.steps(), start))
+        # Subclasses come first, so that they are made in the order of their definitions.
+        whole = {"subclasses": surroundings.subclasses, "function": function}
+        whole.update(arguments=arguments, classes=classes, in_texts=surroundings.functions)
+        # Listed here, a generator is found by workers however deep it is in an argument.
+        lists = {"generators": generators, "order": list(columns)}
+        shared = _Layer(self, _after(state.links(), {**whole, **lists}), [process])
+        self._archive.add("process", self._data_of(process))
+        self._archive.add("shared", self._data_of(shared))
+        self._add_values(own, references, [process, shared])
+        for library, values in settings.items():
+            self._archive.add(f"settings of {library}", pickler.dumps(values))
+        sources = {name: linecache.getlines(name) for name in self.found.sources}
+        self._archive.add("sources", json.dumps(sources).encode())
+        names = [name for name in vars(sys.modules["__main__"]) if isinstance(name, str)]
+        kernel = {"settings": list(settings), "cells": _cells(list(sources)), "names": names}
+        kernel["memmaps"] = sorted(self.found.writable_files)
+        self._archive.add("kernel", json.dumps(kernel).encode())
 
     def _add_values(
         self, columns: dict[str, list[Any]], references: dict[str, list[str]], above: list[_Layer]
@@ -134,13 +120,13 @@ class Archive:
                     data = self._data_of(layers.get(name) or _Layer(self, values[name], above))
                     number = self._number_of(row[name], data)
                     stored[key] = f"{row[name]}/{number}" if number else row[name]
-                    self._add(stored[key][1:], data)
+                    self._archive.add(stored[key][1:], data)
                 row[name] = stored[key]
             if linked:
                 entry_of = program("archive").linked_entry
                 data = self._data_of(_Layer(self, linked, above))
                 row[min(linked)] += f"/linked-{self._number_of(entry_of(row), data)}"
-                self._add(entry_of(row), data)
+                self._archive.add(entry_of(row), data)
             for name, reference in row.items():
                 references[name][at] = reference
 
@@ -153,11 +139,6 @@ class Archive:
         head = json.dumps([self._store(buffer) for buffer in layer.buffers]).encode()
         return head + b"\n" + layer.file.getvalue()
 
-    def _add(self, name: str, data: bytes | memoryview) -> None:
-        if name not in self._names:
-            self._zipped.writestr(name, data)
-            self._names.add(name)
-
     def _store(self, buffer: pickle.PickleBuffer) -> str:
         memory = buffer.raw()
         owner: Any = memoryview(buffer).obj
@@ -165,31 +146,9 @@ class Archive:
         is_array = type(owner) is numpy.ndarray and owner.nbytes == memory.nbytes
         is_known = is_array and not owner.dtype.names
         name = f"{self.found.of_buffer(owner if is_known else buffer, memory)}.bin"
-        if memory.nbytes >= MAPPED_BYTES:
-            if not os.path.exists(os.path.join(self._folder, name)):
-                with self._publishing(name) as file:
-                    file.write(memory)
-            self._files[name] = None
-        else:
-            self._add(name, memory)
+        is_large = memory.nbytes >= MAPPED_BYTES
+        (self._archive.add_large if is_large else self._archive.add)(name, memory)
         return name
-
-    @contextlib.contextmanager
-    def _publishing(self, name: str) -> Iterator[IO[bytes]]:
-        """Writes a file atomically and, if syncing is enabled, durably."""
-        path = os.path.join(self._folder, name)
-        temporary = f"{path}.{uuid.uuid4().hex}.tmp"
-        try:
-            mode = 0o600 if self._surroundings.may_hold_keys() else 0o666
-            with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as file:
-                yield file
-                file.flush()
-                if self._syncs:
-                    os.fsync(file.fileno())
-            os.replace(temporary, path)
-        finally:
-            if os.path.exists(temporary):
-                os.remove(temporary)
 
 
 class _Layer(pickler.Pickler):
@@ -197,7 +156,7 @@ class _Layer(pickler.Pickler):
     instead of being stored again.
     """
 
-    def __init__(self, archive: Archive, value: Any, above: Sequence[_Layer] = ()) -> None:
+    def __init__(self, archive: ArchiveWriter, value: Any, above: Sequence[_Layer] = ()) -> None:
         self._archive = archive
         self._above = above
         self.file = io.BytesIO()

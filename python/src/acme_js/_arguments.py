@@ -7,7 +7,7 @@ import itertools
 import math
 import numbers
 import sys
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Container, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -148,6 +148,16 @@ def parameters_of(function: Callable[..., Any]) -> Mapping[str, inspect.Paramete
         return None
 
 
+def positional_names(function: Any, count: int, keywords: Container[str]) -> list[str]:
+    """Returns the names of a function's first parameters, and numbers where those would mislead."""
+    parameters = (parameters_of(function) if callable(function) else None) or {}
+    names = [name for name, one in parameters.items() if one.kind in _POSITIONAL]
+    return [
+        names[at] if at < len(names) and names[at] not in keywords else f"(argument {at + 1})"
+        for at in range(count)
+    ]
+
+
 class Calls:
     """The arguments of all calls by name, and which of them are passed by position."""
 
@@ -180,6 +190,14 @@ class Calls:
             whole = _as_list(given[name]) if isinstance(given[name], range) else given[name]
             marked[name] = Column(list(whole)) if is_spread else shared(whole)
         self.columns = {name: marked[name] for name in given}
+
+    @classmethod
+    def of_columns(cls, columns: dict[str, Column], positional: list[str], count: int) -> Calls:
+        """Spreads nothing, and does not check whether the function takes these arguments."""
+        calls = cls.__new__(cls)
+        calls.columns, calls.positional, calls.count = columns, positional, count
+        calls.indexes, calls.is_guessed = [], False
+        return calls
 
     def arguments(self, position: int) -> tuple[list[Any], dict[str, Any]]:
         named = {

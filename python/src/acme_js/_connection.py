@@ -31,7 +31,7 @@ CLOSE_SECONDS = 60
 #: Names the file in which the preloaded library records what a call uses.
 RECORDS_VARIABLE = "ACME_FILE_RECORDS"
 #: The requests that plan or run calls.
-MAP_REQUESTS = ("compute", "detach", "plan", "resume")
+MAP_REQUESTS = ("compute", "detach", "grow", "plan", "resume")
 
 Event = dict[str, Any]
 
@@ -90,14 +90,9 @@ class Connection:
         on_event: Callable[[Event], None] | None = None,
     ) -> Any:
         """Sends a request and returns its result. A KeyboardInterrupt also cancels the work."""
-        if self.cluster is None:
-            # Idle workers are replaced as needed, so their fate does not concern this request.
-            self._log_start_ms = int(time.time() * 1000)
         try:
-            if self._answered < self._requests:
-                # A second Ctrl-C left a request unanswered. Discard its events first.
-                self._exchange({"op": "interrupt"}, Display(shows_progress=False), None)
-            answer = self._exchange({**request, **self._context(request["op"])}, display, on_event)
+            self.begin()
+            answer = self._exchange(request, display, on_event)
         except BaseException as cause:
             with contextlib.suppress(AcmeError):
                 self._exchange({"op": "interrupt"}, display, None)
@@ -115,8 +110,33 @@ class Connection:
             raise failure
         raise AcmeError(error["message"], error["code"])
 
+    def begin(self) -> None:
+        """Prepares for a new user's requests."""
+        if self.cluster is None:
+            # Idle workers are replaced as needed, so their fate does not concern this request.
+            self._log_start_ms = int(time.time() * 1000)
+        if self._answered < self._requests:
+            # A second Ctrl-C left a request unanswered. Discard its events first.
+            self._exchange({"op": "interrupt"}, Display(shows_progress=False), None)
+
+    def send(self, request: dict[str, Any]) -> int:
+        """Sends a request without waiting for its answer, and returns its id."""
+        self._requests += 1
+        self.tell({**request, **self._context(request["op"]), "id": self._requests})
+        return self._requests
+
+    def tell(self, line: dict[str, Any]) -> None:
+        text = json.dumps(line, allow_nan=False, default=_plain)
+        assert self._process.stdin is not None
+        with contextlib.suppress(BrokenPipeError):
+            # The first line break ends a request that an interrupt has cut short.
+            self._process.stdin.write(f"\n{text}\n".encode())
+            self._process.stdin.flush()
+
     def _context(self, op: str) -> dict[str, Any]:
         """What the server takes over. One with a cluster outlives changes of the environment."""
+        if op == "interrupt":
+            return {}
         if op not in MAP_REQUESTS:
             return {"cwd": os.getcwd()}
         now = inherited_variables()
@@ -127,28 +147,20 @@ class Connection:
     def _exchange(
         self, request: dict[str, Any], display: Display, on_event: Callable[[Event], None] | None
     ) -> Event:
-        self._requests += 1
-        text = json.dumps({**request, "id": self._requests}, allow_nan=False, default=_plain)
-        assert self._process.stdin is not None
-        with contextlib.suppress(BrokenPipeError):
-            # The first line break ends a request that an interrupt has cut short.
-            self._process.stdin.write(f"\n{text}\n".encode())
-            self._process.stdin.flush()
+        number = self.send(request)
         pieces: list[bytes] = []
         while True:
-            for line in self._read(display):
-                if line.get("id") == self._requests:
-                    self.cluster, self._answered = line["cluster"], self._requests
+            for line in self.read(display):
+                if line.get("id") == number:
                     return line
-                if line.get("protocol", PROTOCOL) != PROTOCOL:
-                    raise AcmeError(f"acme {line['version']} does not match acme_js: reinstall it")
                 if line.get("event") == "bytes":
                     pieces.append(binascii.a2b_base64(line["base64"]))
                 elif "event" in line and on_event is not None:
                     on_event({**line, "pickle": b"".join(pieces)})
                     pieces.clear()
 
-    def _read(self, display: Display) -> list[Event]:
+    def read(self, display: Display) -> list[Event]:
+        """Returns the answers and events that come within a moment, and shows the messages."""
         with selectors.DefaultSelector() as selector:
             selector.register(self._answers, selectors.EVENT_READ)
             data = self._answers.read(READ_BYTES) if selector.select(POLL_SECONDS) else None
@@ -162,6 +174,10 @@ class Connection:
         for event in events:
             if event.get("event") == "progress":
                 display.update(event)
+            elif event.get("id") == self._requests:
+                self.cluster, self._answered = event["cluster"], self._requests
+            elif event.get("protocol", PROTOCOL) != PROTOCOL:
+                raise AcmeError(f"acme {event['version']} does not match acme_js: reinstall it")
         while said := os.pread(self._messages.fileno(), READ_BYTES, self._shown_bytes):
             self._shown_bytes += len(said)
             if text := with_log_as_text(self._decoder.decode(said), self._log_start_ms):

@@ -42,12 +42,19 @@ _without_maps: dict[tuple[int, str], tuple[Any, Any]] = {}
 
 
 class SharedGenerators:
-    """Create it while the generators are ``rewound``."""
+    """Create it while the generators are ``rewound``.
 
-    def __init__(self, fingerprints: MapFingerprints, earlier: Children | None) -> None:
+    ``used`` has the generators that earlier calls of an ``Executor`` had by id, and gets these.
+    """
+
+    def __init__(
+        self, fingerprints: MapFingerprints, earlier: Children | None, used: dict[int, Any] | None
+    ) -> None:
         self._earlier = earlier
         self.map_number = _map_count if earlier is None else earlier.map_number
-        shared = _shared(fingerprints)
+        shared = _shared(fingerprints, used or {})
+        for ones in fingerprints.found.generators.values() if used is not None else ():
+            used.update(ones)
         direct = set(map(id, _direct_values(fingerprints))) if shared else set()
         split = {
             key: (name, one)
@@ -130,7 +137,7 @@ def _follows(generator: Any, state: Any) -> bool:
     return bool(program("draws").has_continued(numpy.random.MT19937(0), state, now))
 
 
-def _shared(fingerprints: MapFingerprints) -> dict[int, tuple[str, Any]]:
+def _shared(fingerprints: MapFingerprints, used: dict[int, Any]) -> dict[int, tuple[str, Any]]:
     """The generators of the code, and those that several calls have, with their names by id."""
     found, calls = fingerprints.found, fingerprints.definition.calls
     shared = dict(found.code.generators)
@@ -138,7 +145,7 @@ def _shared(fingerprints: MapFingerprints) -> dict[int, tuple[str, Any]]:
     for column in calls.columns.values() if found.generators else ():
         for at, value in enumerate(column.values):
             for key, one in found.generators.get(id(value), {}).items():
-                if column.is_shared or first_rows.setdefault(key, at) != at:
+                if column.is_shared or key in used or first_rows.setdefault(key, at) != at:
                     shared.setdefault(key, one)
     # Workers report by name.
     counts: dict[str, Iterator[int]] = collections.defaultdict(lambda: itertools.count(1))

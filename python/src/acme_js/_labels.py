@@ -50,12 +50,12 @@ def describe_arguments(calls: Calls, references: dict[str, list[str]]) -> list[d
     without labels are not shown.
     """
     labels: dict[str, list[Any]] = {}
-    extras = [(name, _Labeller(name).labels(values, [])) for name, values in calls.indexes]
+    extras = [(name, labels_of(name, values, [])) for name, values in calls.indexes]
     for name, column in calls.columns.items():
         if not column.is_counted:
             labels[name] = []
             continue
-        labels[name] = _Labeller(name).labels(column.values, references[name])
+        labels[name] = labels_of(name, column.values, references[name])
         if kinds := _distinguishing_types(column.values, labels[name], references[name]):
             extras.append((f"{name}_type", kinds))
     for name, values in extras:
@@ -70,6 +70,10 @@ def describe_arguments(calls: Calls, references: dict[str, list[str]]) -> list[d
         }
         for name, values in labels.items()
     ]
+
+
+def labels_of(name: str, values: list[Any], references: list[str]) -> list[Any]:
+    return _Labeller(name).labels(values, references)
 
 
 @dataclasses.dataclass

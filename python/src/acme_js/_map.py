@@ -85,7 +85,7 @@ class ParallelMap:
         self._last_options: dict[str, Any] = {}
         #: All options of the last computation, for ``config``.
         self._used_options = self._options
-        self._seed = _new_seed()
+        self._seed = new_seed()
         #: What the last computation has taken from random generators, for ``debug()``.
         self._children: Children | None = None
 
@@ -134,7 +134,7 @@ class ParallelMap:
         for_memory = {k: one for k, one in for_node(options, calls).items() if k not in _OF_FILES}
         # As in ACME, a function that takes `taskID` saves its own results.
         for_memory["output"] = "memory" if calls is self._calls else "none"
-        self._seed = for_memory.setdefault("seed", _new_seed())
+        self._seed = for_memory.setdefault("seed", new_seed())
         events: list[Event] = []
         self._submit("compute", calls, options, for_memory, events.append)
         return self._collect(events, options) if calls is self._calls else None
@@ -286,9 +286,7 @@ class ParallelMap:
         folder = place.get("outputDir")
         earlier = earlier_children(folder, self._name) or (self._children if is_here else None)
         with rewound(earlier):
-            pickled = PickledMap(self.func, self._name, calls, _initializer(given))
-            if pickled.found.users_modules.are_outdated():
-                pickled = PickledMap(self.func, self._name, calls, _initializer(given))
+            pickled = PickledMap.of(self.func, self._name, calls, initializer_of(given))
             if not is_here:
                 pickled.surroundings.refuse_differences()
             if self._splits_generators:
@@ -318,7 +316,7 @@ class ParallelMap:
         with contextlib.ExitStack() as ending:
             if options.get("stopClient") is True:
                 ending.callback(_pool.close_idle)
-            connection = ending.enter_context(_connected(op, options))
+            connection = ending.enter_context(connected(op, options))
             display = ending.enter_context(self._new_display(shows_progress))
             pickled = self._pickled(calls, given, connection)
             for text in pickled.warnings:
@@ -414,7 +412,7 @@ class ParallelMap:
                 request["map"] = pickled.request
             variables = connection.ask(request, Display())
         positions = _chosen(variables, options.get("redo")) if position is None else [position]
-        initializer, args = _initializer(options)
+        initializer, args = initializer_of(options)
         if initializer is not None:
             initializer(*args)
         local = LocalCalls(self.func, calls, pickled, isolates=position is not None)
@@ -433,12 +431,12 @@ class ParallelMap:
         return not input(f"Run all {self.n_inputs} calls? [Y/n] ").lower().startswith("n")
 
 
-def _new_seed() -> int:
+def new_seed() -> int:
     """Returns a random seed without advancing the global generator."""
     return random.Random().getrandbits(31)
 
 
-def _initializer(options: dict[str, Any]) -> tuple[Any, tuple[Any, ...]]:
+def initializer_of(options: dict[str, Any]) -> tuple[Any, tuple[Any, ...]]:
     initializer, args = options.get("initializer"), tuple(options.get("initargs", ()))
     if initializer is None and args:
         raise TypeError("initargs are the arguments of an initializer: give initializer= too")
@@ -457,7 +455,7 @@ def _chosen(variables: list[dict[str, str]], redo: Any) -> Sequence[int]:
 
 
 @contextlib.contextmanager
-def _connected(op: str, options: dict[str, Any]) -> Iterator[Connection]:
+def connected(op: str, options: dict[str, Any]) -> Iterator[Connection]:
     """Yields the current cluster's connection if it is free, and otherwise a pooled one."""
     kept = _clusters.current() if op == "compute" else None
     if kept is None and getattr(sys.modules.get("distributed.client"), "_global_clients", None):

@@ -8,7 +8,7 @@ import os
 import sys
 import types
 from importlib.machinery import ModuleSpec
-from typing import Any
+from typing import Any, NamedTuple
 
 from acme_js._module_files import ModuleFile
 from acme_js._programs import program
@@ -26,20 +26,10 @@ class UsersModules:
         self.search_path = [
             (portable_path(folder), kind) for folder, kind in program("search_path").describe()
         ]
-        places = program("places").Places([os.getcwd(), *map(os.path.abspath, self.folders)])
-        self._places = places
         self._loaded_count = len(sys.modules)
+        self._places, files = _users_files((os.getcwd(), *map(os.path.abspath, self.folders)))
         #: The source files, by module name.
-        self.files: dict[str, str] = {}
-        for name, module in sys.modules.copy().items():
-            # Read __dict__ directly, since normal attribute access would load a lazy module.
-            is_module = issubclass(type(module), types.ModuleType)
-            scope = object.__getattribute__(module, "__dict__") if is_module else {}
-            path = scope.get("__file__")
-            if isinstance(path, str) and path.endswith(".py") and scope.get("__spec__"):
-                is_ours = name.partition(".")[0] in _OWN_PACKAGES
-                if not is_ours and places.is_users_module(os.path.abspath(path)):
-                    self.files[name] = portable_path(path)
+        self.files = dict(files)
         #: The modules that an import would not find now, because they were loaded by path, or
         #: because the working directory or ``sys.path`` has changed.
         self.pinned = {k: path for k, path in self.files.items() if not _is_found(k, path)}
@@ -109,6 +99,36 @@ class UsersModules:
             for variable, value in vars(sys.modules[name]).copy().items():
                 found.setdefault(id(value), []).append((name, variable))
         return found
+
+
+class _Search(NamedTuple):
+    project: tuple[str, ...]
+    loaded: dict[str, Any]
+    places: Any
+    files: dict[str, str]
+
+
+_last_search: _Search | None = None
+
+
+def _users_files(project: tuple[str, ...]) -> tuple[Any, dict[str, str]]:
+    """Searches again only after an import, since an ``Executor`` asks for each submitted call."""
+    global _last_search
+    modules, last = sys.modules.copy(), _last_search
+    if last is not None and last.project == project and last.loaded == modules:
+        return last.places, last.files
+    places, files = program("places").Places(list(project)), {}
+    for name, module in modules.items():
+        # Read __dict__ directly, since normal attribute access would load a lazy module.
+        is_module = issubclass(type(module), types.ModuleType)
+        scope = object.__getattribute__(module, "__dict__") if is_module else {}
+        path = scope.get("__file__")
+        if isinstance(path, str) and path.endswith(".py") and scope.get("__spec__"):
+            is_ours = name.partition(".")[0] in _OWN_PACKAGES
+            if not is_ours and places.is_users_module(os.path.abspath(path)):
+                files[name] = portable_path(path)
+    _last_search = _Search(project, modules, places, files)
+    return places, files
 
 
 def portable_path(path: str) -> str:

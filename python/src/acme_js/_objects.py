@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import functools
 import keyword
 from collections.abc import Callable
 from typing import Any
 
-from acme_js._archive import Archive
+from acme_js._archive import ArchiveWriter
+from acme_js._archive_stores import FolderArchive, MemoryArchive
 from acme_js._arguments import Calls
 from acme_js._fingerprint import Fingerprints
 from acme_js._generators import Children, SharedGenerators, key_of_call
@@ -39,7 +41,29 @@ class PickledMap:
             for variable, size in found.sizes.items()
             if size > CAPTURED_BYTES and variable in self._map.code_parts
         ]
-        self._pickled = {
+
+    @classmethod
+    def of(
+        cls, function: Callable[..., Any], name: str, calls: Calls, initializer: tuple[Any, Any]
+    ) -> PickledMap:
+        """Begins again if fingerprinting has loaded further modules of the user's."""
+        pickled = cls(function, name, calls, initializer)
+        is_outdated = pickled.found.users_modules.are_outdated()
+        return cls(function, name, calls, initializer) if is_outdated else pickled
+
+    @property
+    def code_parts(self) -> dict[str, str]:
+        return self._map.code_parts
+
+    @property
+    def references(self) -> dict[str, list[str]]:
+        return self._map.references
+
+    @functools.cached_property
+    def request(self) -> dict[str, Any]:
+        """Most batches of an ``Executor`` need none."""
+        found, (_, name, calls, initializer) = self.found, self._map.definition
+        pickled = {
             "format": FORMAT,
             "parts": self._parts(),
             "details": found.details,
@@ -56,26 +80,37 @@ class PickledMap:
             "folder": "",
             "files": [],
         }
-        self.request: dict[str, Any] = {
+        if self.generators is not None:
+            names = [one for one, *_ in self.generators.split]
+            pickled["streams"] = {"mapNumber": self.generators.map_number, "generators": names}
+        request: dict[str, Any] = {
             "name": name,
             "imports": sorted(filter(_is_module_name, found.modules)),
             "count": calls.count,
             "arguments": describe_arguments(calls, self._map.references),
             "isGuessed": calls.is_guessed,
-            "pickled": self._pickled,
+            "pickled": pickled,
         }
-        if searched := found.users_modules.search_imports(self.request["imports"]):
-            self.request["searched"] = searched
+        if searched := found.users_modules.search_imports(request["imports"]):
+            request["searched"] = searched
+        return request
+
+    @property
+    def _pickled(self) -> dict[str, Any]:
+        pickled: dict[str, Any] = self.request["pickled"]
+        return pickled
+
+    def other_parts(self) -> dict[str, str]:
+        """The fingerprints of what counts as code, besides the function and its variables."""
+        return self.surroundings.added_to(self._map.setting_parts(self.surroundings.settings))
 
     def _parts(self) -> dict[str, str]:
         settings = self._map.setting_parts(self.surroundings.settings)
         return self.surroundings.added_to({**self._map.code_parts, **settings})
 
-    def split_generators(self, earlier: Children | None) -> None:
+    def split_generators(self, earlier: Children | None, used: dict[int, Any] | None = None) -> None:
         """Gives each call its own stream of the generators that it shares with others."""
-        self.generators = SharedGenerators(self._map, earlier)
-        names = [name for name, *_ in self.generators.split]
-        self._pickled["streams"] = {"mapNumber": self.generators.map_number, "generators": names}
+        self.generators = SharedGenerators(self._map, earlier, used)
 
     def start_streams(self, position: int, copies: dict[int, Any]) -> None:
         """Does for a call in this process what a worker does. ``copies`` is by original's id."""
@@ -101,11 +136,15 @@ class PickledMap:
         self.warnings += migration.warnings
 
     def write(self, folder: str, syncs: bool) -> None:
+        with FolderArchive(folder, syncs, self.surroundings.may_hold_keys()) as archive:
+            self.write_to(archive)
+        self._pickled.update(folder=folder, files=archive.files)
+
+    def write_to(self, archive: FolderArchive | MemoryArchive) -> None:
         function, _, calls, initializer = self._map.definition
         shared = [*self.generators.split, *self.generators.watched] if self.generators else []
-        archive = Archive(self.found, folder, syncs, self.surroundings)
-        files = archive.write((function, initializer), calls, self._map.references, shared)
-        self._pickled.update(folder=folder, files=files)
+        writer = ArchiveWriter(self.found, archive, self.surroundings)
+        writer.write((function, initializer), calls, self._map.references, shared)
 
 
 def _is_module_name(name: str) -> bool:

@@ -23,6 +23,9 @@ OF_CODE = ("initializer", "initargs")
 #: The options that ACME lacks. A parameter of the function with such a name takes precedence.
 OURS = frozenset([*NAMES, *OF_CODE]) - OF_ACME - OF_DETACH
 
+#: These would change what a call returns, or concern a single map.
+_OF_ONE_MAP = """n_inputs write_worker_results cleanup_threshold_days result_shape result_dtype
+    result_dims units dryrun setup_interactive stop_client""".split()
 _OUTPUTS = {"single_file": "single", "write_pickle": "serialized", "pack": "packed"}
 #: Boolean options that are validated here, because Node does not receive them unchanged.
 _SWITCHES = ("write_worker_results", "setup_interactive", "dryrun", *_OUTPUTS)
@@ -55,6 +58,16 @@ def checked(options: dict[str, Any]) -> dict[str, Any]:
         if shape.count(math.inf) > options.get("write_worker_results", True):
             raise ValueError("result_shape can have one numpy.inf in files, and none in memory")
     return options
+
+
+def checked_for_series(options: dict[str, Any], whose: str, refused: Iterable[str]) -> dict[str, Any]:
+    """Checks options that hold for calls which the program has yet to make."""
+    refuse_unknown(options, (OF_ACME | OURS).difference(_OF_ONE_MAP, refused), whose)
+    if options.get("redo") not in (None, "doubtful"):
+        raise TypeError(f'{whose} takes only redo="doubtful", and no call numbers')
+    for name in filter(lambda one: callable(options.get(one)), PER_CALL):
+        raise TypeError(f"{name} is a function: {whose} takes one value for all calls")
+    return dict(checked(options))
 
 
 def camel_case(name: str) -> str:

@@ -41,6 +41,20 @@ class Values:
         return _Unpickler(recipe, self, event["isTrusted"], datasets=value).load()
 
 
+class _RemoteTraceback(Exception):
+    """Shows where on the worker an exception was raised."""
+
+
+def exception_in(encoded: str | None) -> BaseException | None:
+    """Returns a call's own exception. A crash leaves none, and some cannot be unpickled."""
+    with contextlib.suppress(Exception):
+        error: BaseException
+        error, text = Values().of({"pickle": binascii.a2b_base64(encoded or "")})
+        BaseException.__setattr__(error, "__cause__", _RemoteTraceback(f"\n{text.rstrip()}"))
+        return error
+    return None
+
+
 class _Unpickler(pickle.Unpickler):
     def __init__(
         self, data: bytes, values: Values, is_trusted: bool, datasets: Sequence[Any] = ()

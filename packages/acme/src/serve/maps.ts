@@ -26,20 +26,34 @@ type AnyMap = ParallelMap<readonly unknown[], unknown>;
 const serveOptions = { advice: "python", interactive: false, handleSignals: false } as const;
 
 export async function startMap(
-  { op, map, options: requestOptions }: Extract<ServeRequest, { map: PickledMap }>,
+  request: Request<"compute" | "detach" | "plan">,
   answers: AnswerWriter,
   signal: AbortSignal,
 ): Promise<unknown> {
-  const pmap = ParallelMap.fromPython(map);
-  const options = { ...toComputeOptions(requestOptions, map), ...serveOptions };
-  if (op === "plan") return pmap.plan(options);
-  if (op === "detach") return pmap.detach(options);
-  // Each Python thread uses its own `acme serve` process. If the process that set up the cluster is busy
-  // with another thread's map, this process connects to the cluster by address.
-  const client = requestOptions.client
-    ? await Client.connect(String(requestOptions.client), { signal })
-    : undefined;
+  const pmap = ParallelMap.fromPython(request.map);
+  const options = mapOptionsOf(request);
+  if (request.op === "plan") return pmap.plan(options);
+  if (request.op === "detach") return pmap.detach(options);
+  const client = await connectIfNamed(request.options, signal);
   return compute(pmap, { ...options, client, signal }, answers).finally(() => client?.close());
+}
+
+type MapRequest = Extract<ServeRequest, { map: PickledMap }>;
+
+export const mapOptionsOf = ({ options, map }: MapRequest): ComputeMapOptions => ({
+  ...toComputeOptions(options, map),
+  ...serveOptions,
+});
+
+/**
+ * Each Python thread uses its own `acme serve` process. If the process that set up the cluster is busy with
+ * another thread's map, this process connects to the cluster by address.
+ */
+export async function connectIfNamed(
+  { client }: MapRequest["options"],
+  signal: AbortSignal,
+): Promise<Client | undefined> {
+  return client ? Client.connect(String(client), { signal }) : undefined;
 }
 
 export async function resumeMap(

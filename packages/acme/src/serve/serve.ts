@@ -11,12 +11,13 @@ import {
   storedFunctionIn,
   variablesOfCalls,
 } from "@acme/client";
-import { ArgumentError, type ServeRequest } from "@acme/protocol";
+import { ArgumentError, type PlaceRequest, type ServeRequest } from "@acme/protocol";
 import { setProgramArguments, setTypedFolder } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
 import { commandLimits } from "../limits.js";
 import { AnswerWriter } from "./answers.js";
 import { errorFields } from "./error-fields.js";
+import { GrowingMaps } from "./growing-maps.js";
 import { resumeMap, setUpCluster, startMap } from "./maps.js";
 import { RunReader } from "./runs.js";
 
@@ -59,7 +60,7 @@ export async function serve({ fd, version, signal }: ServeOptions): Promise<void
   clearInterval(parentTimer);
   controller.abort();
   await requestQueue;
-  await session.release();
+  await Promise.all([session.release(), session.growingMaps.end()]);
   await Promise.all([endWarmWorkers(), endKeptJobs(), currentClient()?.close()]);
 }
 
@@ -77,6 +78,7 @@ function followProgram({ cwd, env = {}, argv }: ServeRequest): void {
 }
 
 class Session {
+  readonly growingMaps: GrowingMaps;
   readonly #answers: AnswerWriter;
   readonly #runs: RunReader;
   /** The folder in which Python stores the objects of the next map. */
@@ -85,9 +87,13 @@ class Session {
   constructor(answers: AnswerWriter) {
     this.#answers = answers;
     this.#runs = new RunReader(answers);
+    this.growingMaps = new GrowingMaps(answers);
   }
 
   async answer(request: ServeRequest | undefined, signal: AbortSignal): Promise<void> {
+    // These have no answer, which would only delay the events of their calls.
+    if (request?.op === "submit") return this.growingMaps.submit(request);
+    if (request?.op === "finish") return this.growingMaps.finish(request);
     const outcome = await this.#execute(request, signal).then(
       (result) => ({ result: result ?? null }),
       (error: unknown) => ({ error: errorFields(error, signal) }),
@@ -100,9 +106,11 @@ class Session {
     if (request) followProgram(request);
     switch (request?.op) {
       case "place":
-        await this.release();
-        this.#objectsFolder = await makeObjectsFolder(request);
-        return this.#objectsFolder;
+        return this.#place(request);
+      case "grow":
+        return this.growingMaps.grow(request, signal);
+      case "endMaps":
+        return this.growingMaps.end();
       case "stored":
         return storedFunctionIn(request);
       case "variables":
@@ -134,6 +142,14 @@ class Session {
       default:
         throw new ArgumentError("the line is not a valid request: see docs/reference/serve.md");
     }
+  }
+
+  async #place(request: PlaceRequest): Promise<ObjectsFolder> {
+    await this.release();
+    const folder = await makeObjectsFolder(request);
+    if (request.isHeld) this.growingMaps.folders.push(folder);
+    else this.#objectsFolder = folder;
+    return folder;
   }
 
   async release(): Promise<void> {

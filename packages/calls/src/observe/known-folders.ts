@@ -88,7 +88,8 @@ export const cacheSubfolders = [
 ];
 
 /** Matches cache folders, including Hugging Face's model folders in any location. */
-export const cacheFolder = /\/(?:__pycache__|\.cache|\.acme|\.git|(?:models|datasets)--[^/]+)\//;
+export const cacheFolder =
+  /\/(?:__pycache__|\.cache|\.acme(?:-objects-[^/]+)?|\.git|(?:models|datasets)--[^/]+)\//;
 
 /** The files of joblib.Memory, Numba and matplotlib, whose folders the user chooses, and those beside a database. */
 export const cacheFiles = [

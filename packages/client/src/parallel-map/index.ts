@@ -46,6 +46,7 @@ export type { DetachedRun, DetachOptions } from "./detached/submit.js";
 export { supervise } from "./detached/supervisor.js";
 export { endKeptJobs } from "./dispatch/kept-jobs.js";
 export { keepWorkersWarm } from "./dispatch/local-workers.js";
+export { SharedCluster } from "./dispatch/shared-cluster.js";
 export { DiskFullError } from "./errors/disk-full.js";
 export {
   CallKilledError,
@@ -88,6 +89,7 @@ export { type WhichMap, workingFolderOf } from "./rerun/restore-run.js";
 export { storedShellRun } from "./rerun/shell-run.js";
 export { type WriteReportOptions, writeReport } from "./results-page/write-report.js";
 export { debugCall } from "./run/debug-call.js";
+export type { GrowingMap, SubmittedOutcome } from "./run/growing-map.js";
 export { MapRun } from "./run/map-run.js";
 export type { DryRunReport, EstimateOptions, MapEstimate } from "./run/trial-calls.js";
 export { makeObjectsFolder, type ObjectsFolder } from "./session/objects-folder.js";

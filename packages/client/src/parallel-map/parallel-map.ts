@@ -11,6 +11,7 @@ import { ArgumentError } from "../errors.js";
 import { type DetachedRun, type DetachOptions, detachRun } from "./detached/submit.js";
 import { MapError } from "./errors/map-errors.js";
 import type { CallArguments, WholeArguments } from "./inputs/argument-types.js";
+import { GrowingSource } from "./inputs/growing-inputs.js";
 import {
   callArguments,
   type Inputs,
@@ -35,6 +36,7 @@ import { adaptErrorToFrontend } from "./report/advice.js";
 import { pickledFunction } from "./rerun/pickled-map.js";
 import type { UpdatePlan } from "./rerun/plan-report.js";
 import { type RestoredMap, restoreRun, type WhichMap, whichMapNames } from "./rerun/restore-run.js";
+import { GrowingMap, type GrowingMapParts } from "./run/growing-map.js";
 import { MapRun } from "./run/map-run.js";
 import {
   confirmContinue,
@@ -201,6 +203,19 @@ export class ParallelMap<const A extends readonly unknown[], R> {
       isGuessed: map.isGuessed,
     });
     return ParallelMap.#fromInputs(pickledFunction(map), inputs);
+  }
+
+  /** @internal Starts a map to which Python then submits calls. `map.count` is the number that it has ready. */
+  static growFromPython(
+    map: PickledMap,
+    options: ComputeMapOptions,
+    parts: GrowingMapParts,
+  ): GrowingMap {
+    const source = new GrowingSource(map.count);
+    const pmap = ParallelMap.#fromInputs(pickledFunction(map), () => source.inputs);
+    const definition = pmap.#buildDefinition(normalizeOptions(options));
+    // Later requests may change the directory of this process.
+    return new GrowingMap({ ...definition, cwd: process.cwd() }, source, parts);
   }
 
   static #fromInputs<A extends readonly unknown[], R>(

@@ -79,12 +79,12 @@ export function jobOptionsFor(system: BatchSystem, request: ProvideOptions) {
 export async function awaitFirstWorker<C extends JobQueueCluster>(
   cluster: C,
   line: StatusLine,
-  { setupTimeout, signal, calls = 2, isTrial, isOneOfSeveral }: ProvideOptions,
+  { setupTimeout, signal, calls = 2, firstCalls, isTrial, isOneOfSeveral }: ProvideOptions,
 ): Promise<C> {
   if (isOneOfSeveral) return cluster;
   try {
     // Neither the program nor spark-submit has specified a number of workers.
-    if (cluster.nWorkers === 0) await cluster.scale(mapWorkerCount({ calls }) ?? 1);
+    if (cluster.nWorkers === 0) await cluster.scale(mapWorkerCount({ calls, firstCalls }) ?? 1);
     const timeoutMs = setupTimeout === undefined ? defaultWaitMs : setupTimeout * 1_000;
     const keepsWaiting = setupTimeout === undefined;
     const nonInteractive = { atLeast: isTrial ? 0 : 1, answerMs: 0, prompt: null };

@@ -90,7 +90,7 @@ export const slurmProvider: ClusterProvider = {
       startsEmpty: startsEmpty(request),
       demand: {
         workers: request.mostWorkers ?? (request.workers || undefined),
-        calls: request.calls,
+        calls: request.firstCalls ?? request.calls,
       },
     };
     const line = createStatusLine(isQuiet);

@@ -2,7 +2,8 @@
 import type { ProvideOptions } from "@acme/client";
 import { siteLimits } from "./limits.js";
 
-export function mapWorkerCount({ workers, calls, script }: ProvideOptions): number | undefined {
+export function mapWorkerCount(request: ProvideOptions): number | undefined {
+  const { workers, script, firstCalls: calls = request.calls } = request;
   if (calls === undefined) return workers;
   // A user's batch script gets one job per call, as it would in a job array.
   if (script) return Math.max(1, Math.min(calls, workers ?? siteLimits.scriptJobs));

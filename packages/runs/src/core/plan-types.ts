@@ -100,6 +100,8 @@ export interface CurrentState {
 export interface DesiredState {
   /** The number of calls. Undefined for inputs from a generator, whose results are compared but never replaced. */
   readonly count: number | undefined;
+  /** Set if further calls may be submitted after the plan. */
+  readonly grows?: boolean;
   readonly calls: MatchedCalls;
   readonly code: {
     /** The `code_hash` of new results. */

@@ -145,7 +145,7 @@ class Planner {
     }
     const { newVersions, hasOtherFiles } = this.#newVersions();
     // A generator may have calls left.
-    const hasCalls = this.#pending.length > 0 || count === undefined;
+    const hasCalls = this.#pending.length > 0 || count === undefined || !!this.#desired.grows;
     const staleOutputs = hasCalls ? this.#staleOutputs() : [];
     // What counts for all calls of a revision must be the same for all of them.
     const hasOtherSettings =

@@ -43,7 +43,7 @@ interface Json {
 
 type Entry = number | bigint | string | Json | undefined;
 
-function toEntry(value: unknown): Entry {
+export function toEntry(value: unknown): Entry {
   if (typeof value === "number" || typeof value === "bigint") return value;
   if (isWholeFloat(value)) return { json: formatFloat(value), float: value.valueOf() };
   if (typeof value === "string" && isStorableText(value)) return truncate(value);
@@ -181,6 +181,7 @@ export function argumentNames({
 export interface TakenEntries {
   readonly names: readonly string[];
   readonly entries: Entry[][];
+  readonly areLabels?: true;
 }
 
 /** Records the arguments of calls as they are read from lazy inputs. */
@@ -212,13 +213,13 @@ export class TakenArguments {
 
 /** Converts recorded arguments to columns. Returns undefined if there were too many calls to record. */
 export function takenColumns(
-  { names, entries }: TakenEntries,
+  { names, entries, areLabels }: TakenEntries,
   count: number,
 ): readonly ArgumentColumn[] | undefined {
   if (count > storageLimits.inputsTaken) return undefined;
   return names.map((name, k) => {
     const columnEntries = Array.from({ length: count }, (_, i) => entries[k]?.[i]);
-    return buildColumn(name, columnEntries);
+    return { ...buildColumn(name, columnEntries), ...(areLabels && { isLabel: true }) };
   });
 }
 

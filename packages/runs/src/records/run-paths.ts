@@ -45,6 +45,8 @@ export interface RunPaths {
   readonly written: string;
   /** The recorded arguments of the calls, if the inputs can be read only once. */
   readonly taken: string;
+  /** The calls of a growing map. */
+  readonly submitted: string;
   /** A shortened record of the arguments, if the inputs are large. */
   readonly inputColumns: string;
   readonly attributes: string;
@@ -102,6 +104,7 @@ export function runPaths(folder: string, location: RunPathOptions): RunPaths {
     written:
       revision === 0 || kind === "packed" ? payload : stagingFolder({ payload, name }, revision),
     taken: join(records, "arguments.msgpack"),
+    submitted: join(records, "submitted.ndjson"),
     inputColumns: join(records, "input-columns.msgpack"),
     attributes: join(records, "attributes.msgpack"),
     journal: join(records, "manifest.ndjson"),

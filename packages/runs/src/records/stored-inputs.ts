@@ -23,6 +23,7 @@ import { recordLimits, storageLimits } from "../limits.js";
 import type { Move } from "./project-move.js";
 import type { RunFile, StoredRun } from "./run-file.js";
 import type { RunPaths } from "./run-paths.js";
+import { submittedArguments } from "./submitted-calls.js";
 
 /** The stored form of the inputs. */
 interface InputsDocument extends Omit<CallInputs, "columns"> {
@@ -139,7 +140,7 @@ export async function givenArguments(
   count: number,
 ): Promise<readonly ArgumentColumn[] | undefined> {
   const { run } = storedRun;
-  const recorded = await readTaken(storedRun.paths);
+  const recorded = (await readTaken(storedRun.paths)) ?? submittedArguments(storedRun.paths);
   if (recorded !== undefined) return takenColumns(recorded, count);
   try {
     if (!hasLargeInputs(run))

@@ -34,12 +34,12 @@ export async function readInputFields(
 ): Promise<InputFields | undefined> {
   const inputs = await readInputs(storedRun, { skipsCode: true }).catch(() => undefined);
   if (inputs !== undefined) return createInputFields(inputs);
-  const columns = (await givenArguments(storedRun, count))?.map((column) => {
-    return { name: column.name, values: plainEntries(column, count) };
-  });
-  return (
-    columns && ((at) => columns.flatMap(({ name, values }) => flattenFields(values[at], [name])))
-  );
+  const given = await givenArguments(storedRun, count);
+  if (given === undefined) return undefined;
+  const columns = given.map((one) => ({ name: one.name, values: plainEntries(one, count) }));
+  const fieldsAt = (at: number) =>
+    columns.flatMap(({ name, values }) => flattenFields(values[at], [name]));
+  return Object.assign(fieldsAt, { areLabels: given[0]?.isLabel === true });
 }
 
 function createInputFields(inputs: CallInputs): InputFields {

@@ -2,13 +2,14 @@
 // converted. No code is executed except what `readResults` loads.
 import { PyTuple, pythonNode, writePickle } from "@acme/python";
 import { readPart, readStart } from "../files/frame-files.js";
+import type { WrittenResult } from "../files/result-files.js";
 import { storedFile } from "../files/stored-files.js";
 import type { StoredRun } from "../records/run-file.js";
-import { RunState, type StoredResult } from "../state/run-state.js";
+import { RunState } from "../state/run-state.js";
 import { type OpenTable, openTable } from "./open-table.js";
 import { readValue } from "./read-results.js";
 import { RunParts } from "./run-parts.js";
-import { arrayShapes, finishedCall, readCallArrays } from "./stored-calls.js";
+import { arrayShapes, finishedCall, type ResultPlace, readCallArrays } from "./stored-calls.js";
 
 /** One result, ready to be pickled for Python. */
 export interface ResultForPython {
@@ -25,7 +26,7 @@ export class PythonValues {
   readonly #state: RunState;
   #table: Promise<OpenTable> | undefined;
 
-  private constructor(state: RunState) {
+  constructor(state: RunState) {
     this.#state = state;
     this.parts = new RunParts(state);
   }
@@ -40,8 +41,17 @@ export class PythonValues {
 
   /** @throws NoResultError */
   async at(position: number): Promise<ResultForPython> {
-    const call = await finishedCall(this.#state, position, true);
-    const { written, folder } = call.result as StoredResult;
+    return this.#resultOf(await finishedCall(this.#state, position, true));
+  }
+
+  /** Reads a result of a run that this process owns, which may be newer than the snapshot. */
+  inFolder(folder: string, position: number, written: WrittenResult): ResultForPython {
+    const result = { written, folder, place: "payload" } as const;
+    return this.#resultOf({ id: position, at: position, result });
+  }
+
+  #resultOf(call: ResultPlace): ResultForPython {
+    const { written, folder } = call.result as NonNullable<ResultPlace["result"]>;
     const file = storedFile(folder, written);
     const { shapes, apart = [], types } = written;
     const pickle = async () => {

@@ -48,6 +48,11 @@ export function arrayShapes({ shapes = [], apart }: WrittenResult): Map<string, 
   return new Map(names.map((name, k) => [name, shapes[k] as readonly number[]]));
 }
 
+/** A call, and where its result is. */
+export interface ResultPlace extends Pick<CallState, "id" | "at"> {
+  readonly result: Pick<StoredResult, "written" | "folder" | "place"> | undefined;
+}
+
 /**
  * Reads the named arrays of a finished call.
  *
@@ -56,7 +61,7 @@ export function arrayShapes({ shapes = [], apart }: WrittenResult): Map<string, 
  */
 export async function readCallArrays(
   state: RunState,
-  { id, at, result }: CallState,
+  { id, at, result }: ResultPlace,
   names: readonly string[],
   content?: Buffer,
 ): Promise<Map<string, NDArray>> {

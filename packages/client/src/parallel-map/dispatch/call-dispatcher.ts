@@ -16,8 +16,6 @@ import type { Client } from "../../client.js";
 import { getPythonInfo } from "../../python/python-function.js";
 import type { BatchJobs } from "../../target.js";
 import {
-  type CallSize,
-  type JobSize,
   type MapEnd,
   type MapEvent,
   MapOutbox,
@@ -25,7 +23,6 @@ import {
   MapState,
   type Outcome,
   type Retry,
-  type StoredOutcome,
   validate,
 } from "../core/state.js";
 import { step } from "../core/step.js";
@@ -51,6 +48,7 @@ import { type ShownArguments, toShownArguments } from "../report/shown-arguments
 import { rewriteValuePath } from "../report/value-path.js";
 import { parseCategories, WarnedCalls } from "../report/warned-calls.js";
 import type { RunSession } from "../session/run-session.js";
+import { arrivalEvents } from "./arrivals.js";
 import { placeCalls } from "./call-placement.js";
 import { FullDiskGuard } from "./full-disk.js";
 import { JobSender } from "./job-sender.js";
@@ -101,7 +99,6 @@ export class CallDispatcher {
   readonly #callArgs = new Map<number, CallArgs>();
   #sender: CallSender | undefined;
   #loop: TurnLoop<MapEvent, MapOutbox> | undefined;
-  #nextIndex = 0;
   /** Why the calls were cancelled: a script was edited and not restored, or they repeat random numbers. */
   #stopError: ScriptEditedError | RepeatedDrawsError | undefined;
   readonly #fullDisk: FullDiskGuard | undefined;
@@ -380,32 +377,11 @@ export class CallDispatcher {
     this.#stop(new RepeatedDrawsError(repeat.generator, calls, isPython));
   }
 
-  /** Passes a chunk of inputs to the core, separating the calls that finished in an earlier session. */
-  readonly #onInputs = ({ calls, sizes: chunkSizes, pulled, isLast }: InputChunk): void => {
-    const firstIndex = this.#nextIndex;
-    const sizes: [number, CallSize][] = [];
-    const indexes: number[] = [];
-    const ends: StoredOutcome[] = [];
-    const grown: { index: number; attempts: number; size: JobSize }[] = [];
-    for (const callArgs of calls) {
-      const index = this.#nextIndex++;
-      if (this.#folder?.skipped.has(index)) continue;
-      const value = this.#folder?.done.get(index);
-      this.#callArgs.set(index, callArgs);
-      const earlierFailure = value === undefined ? this.#folder?.earlierFailure(index) : undefined;
-      if (value !== undefined) ends.push({ index, payload: { value } });
-      else if (earlierFailure && "error" in earlierFailure)
-        ends.push({ index, status: "failed", payload: earlierFailure });
-      else {
-        if (earlierFailure) grown.push({ index, ...earlierFailure });
-        else indexes.push(index);
-        const size = chunkSizes[index - firstIndex];
-        if (size !== undefined) sizes.push([index, size]);
-      }
+  readonly #onInputs = (chunk: InputChunk): void => {
+    for (const [at, index] of chunk.positions.entries()) {
+      if (!this.#folder?.skipped.has(index)) this.#callArgs.set(index, chunk.calls[at] as CallArgs);
     }
-    if (ends.length > 0) this.#loop?.post({ type: "known", ends, pulled: ends.length });
-    this.#loop?.post({ type: "arrived", indexes, sizes, grown, pulled: pulled - ends.length });
-    if (isLast) this.#loop?.post({ type: "source-ended" });
+    for (const event of arrivalEvents(chunk, this.#folder)) this.#loop?.post(event);
   };
 
   /** Reports that the user has consumed an outcome, which makes room for another call. */

@@ -34,15 +34,18 @@ export function jobGroups(
   done: DoneCalls = new Set(),
   estimateMemory?: ProvideOptions["estimateMemory"],
 ): [JobGroup, ...JobGroup[]] {
-  const { requests = {}, count } = definition.inputs;
+  const { requests = {}, count, growing } = definition.inputs;
+  const first = growing && { firstCalls: growing.firstCount };
   // A resumed run inherits its job options. If it has already run calls, any begin time or job dependency
   // in those options has been satisfied.
   const hasRun = definition.keepsJobOptions && done.size > 0;
   const effectiveDefinition = hasRun
     ? { ...definition, delayedStart: { hasCome: true } }
     : definition;
-  const clusterRequestFor = (request: CallRequest, calls: number) =>
-    groupClusterRequest(effectiveDefinition, request, calls, estimateMemory);
+  const clusterRequestFor = (request: CallRequest, calls: number) => ({
+    ...groupClusterRequest(effectiveDefinition, request, calls, estimateMemory),
+    ...first,
+  });
   if (!hasPerCallSizes(requests) || count === done.size) {
     return [
       {

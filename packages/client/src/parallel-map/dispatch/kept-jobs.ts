@@ -17,7 +17,7 @@ let idleCluster:
 /** Equal for maps that would submit the same kind of job. */
 const jobRequestKey = (request: ProvideOptions): string =>
   JSON.stringify([
-    { ...request, calls: 0, jobName: "", singleClusterRequest: null },
+    { ...request, calls: 0, firstCalls: 0, jobName: "", singleClusterRequest: null },
     process.cwd(),
   ]);
 

@@ -41,6 +41,7 @@ const consumedIterators = new WeakSet<object>();
 /** Calls that were read together. */
 export interface InputChunk {
   readonly calls: CallArgs[];
+  readonly positions: number[];
   /** The size of each call. An entry is undefined if the call has no large values. */
   readonly sizes: (CallSize | undefined)[];
   /** How many requested calls this chunk answers. Any beyond `calls.length` must be requested again. */
@@ -49,7 +50,15 @@ export interface InputChunk {
   readonly isLast: boolean;
 }
 
-const newChunk = (): InputChunk => ({ calls: [], sizes: [], pulled: 0, isLast: false });
+const newChunk = (): InputChunk => ({
+  calls: [],
+  positions: [],
+  sizes: [],
+  pulled: 0,
+  isLast: false,
+});
+
+export type CallReader = Pick<CallSource, "read" | "close">;
 
 export class CallSource {
   readonly #isAsync: boolean;
@@ -98,6 +107,7 @@ export class CallSource {
       const size = this.#sizes.estimate(callArgs);
       chunk.sizes.push(size);
       chunk.calls.push(callArgs);
+      chunk.positions.push(this.#deliveredCount - 1);
       bytes += size?.newBytes ?? 0;
       const answeredCount = bytes < inputLimits.lotBytes ? 1 : this.#requestedCount;
       chunk.pulled += answeredCount;

@@ -19,7 +19,13 @@ import { RemoteValue } from "../../graph/references.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { getPythonInfo } from "../../python/python-function.js";
 import type { CallRequests } from "./call-requests.js";
-import { type CallArgs, CallSource, type Column, isMutable } from "./call-source.js";
+import {
+  type CallArgs,
+  type CallReader,
+  CallSource,
+  type Column,
+  isMutable,
+} from "./call-source.js";
 import { Each, Grid, NamedGrid, Shared } from "./markers.js";
 import { argumentName, parameterAt, parameterLabel, usesArguments } from "./parameters.js";
 
@@ -309,7 +315,9 @@ export interface Inputs {
   /** Whether some values come from an iterator, which can be read only once. */
   readonly isLazy: boolean;
   /** Starts reading the per-call arguments from the first call. */
-  open(): CallSource;
+  open(): CallReader;
+  /** Present if calls are submitted while the map runs. They are then found by their keys, not by position. */
+  readonly growing?: (CallReader & { readonly firstCount: number }) | undefined;
   /**
    * Returns the per-call arguments at position `i`.
    *
@@ -338,7 +346,7 @@ export function makeInputs(parts: InputParts): Inputs {
   return {
     ...parts,
     isLazy: columns.some(({ values }) => values === undefined),
-    open: () => new CallSource(columns, count, snapshot),
+    open: () => parts.growing ?? new CallSource(columns, count, snapshot),
     row: (i) => columns.map((column) => requireValues(column)[i]),
   };
 }

@@ -1,8 +1,7 @@
 // The inputs of a map created in Python. Most Python values cannot be represented in JavaScript, so each
 // has a label for tables and messages, and an identifying reference that Python resolves.
 import type { MappedArgument } from "@acme/protocol";
-import type { ArgumentSource } from "@acme/runs";
-import { asFloat, isPlainObject } from "@acme/runtime/values";
+import { type ArgumentSource, decodeLabel } from "@acme/runs";
 import type { Column } from "./call-source.js";
 import { type Inputs, makeInputs } from "./inputs.js";
 
@@ -47,18 +46,3 @@ export function referenceColumns({ layout }: Inputs): ReadonlySet<number> {
 /** The references of the arguments that all calls share, by name. */
 export const sharedReferences = ({ shared }: Inputs) =>
   shared.at(-1) as Readonly<Record<string, string>>;
-
-/**
- * Decodes the `$int` and `$float` wrappers. JSON cannot distinguish `1.0` from `1`, and lacks NaN and large
- * integers.
- */
-function decodeLabel(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(decodeLabel);
-  if (!isPlainObject(value)) return value;
-  if (typeof value.$int === "string") return BigInt(value.$int);
-  if (typeof value.$float !== "string") {
-    return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, decodeLabel(one)]));
-  }
-  const number = Number(value.$float.replace("inf", "Infinity"));
-  return asFloat(number);
-}

@@ -49,7 +49,7 @@ export async function compareInputs(
 ): Promise<InputsComparison> {
   const { run, paths, calls } = storedRun;
   const { update, plan, redo } = options.resume ?? {};
-  if (inputs.isLazy && (update || plan || redo !== undefined)) {
+  if (inputs.isLazy && !inputs.growing && (update || plan || redo !== undefined)) {
     throw new ArgumentError(
       "inputs that can be read only once cannot be matched with those of a run before calls begin: " +
         "to update it, plan it or redo calls, give them as a list, as in [...generator()]",
@@ -59,7 +59,7 @@ export async function compareInputs(
   const needsKeys = !inputs.isLazy && !facts.stored;
   if (facts.sha256 === run.inputs.sha256) {
     const keys = isNew && needsKeys ? await callKeys(inputs) : calls.keys;
-    const added = new Set(isNew && (plan || update) ? range(inputs.count) : []);
+    const added = new Set(isNew && !inputs.isLazy && (plan || update) ? range(inputs.count) : []);
     const noChanges = { added, returned: new Map<number, number>(), dropped: [] };
     const { ids, removed } = calls;
     return {

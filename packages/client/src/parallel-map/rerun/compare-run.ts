@@ -4,6 +4,7 @@
 import {
   type CallState,
   computedUnder,
+  countSubmitted,
   type DesiredState,
   type EncodedInputs,
   FileRecord,
@@ -109,7 +110,7 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
   const desired: DesiredState = {
     ...files.ofMap,
     ...userChoices(map, takesOtherInputs),
-    count: map.inputs.isLazy ? undefined : map.inputs.count,
+    ...desiredCount(map, state),
     calls,
     code: code.ofPlan,
     gap: gapOfAllCalls(map),
@@ -139,6 +140,13 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
     planFor: (verified) =>
       planVerified(() => plan({ ...stored, results: newestResults(verified) }, desired), state),
   };
+}
+
+/** A growing map is planned for the calls that it has had so far. */
+function desiredCount({ inputs }: MapInFolder, { count, storedRun }: RunState) {
+  if (inputs.growing)
+    return { count: Math.max(count, countSubmitted(storedRun.paths)), grows: true };
+  return { count: inputs.isLazy ? undefined : inputs.count };
 }
 
 function distinctVersions(lists: readonly Iterable<ResultInfo>[]): Comparison["versions"] {

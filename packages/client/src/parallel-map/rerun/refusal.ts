@@ -111,6 +111,8 @@ export function findRefusal(facts: RefusalFacts): Error | undefined {
 function updateAdvice({ map, planUpdate }: RefusalFacts, keeps: string | undefined): string {
   const { update, plan, outputDir } = spellChoices(map);
   const keepHint = keeps ? `${keeps} to keep them, ` : "";
+  if (map.inputs.growing)
+    return `Give ${update} to compute them again, ${keepHint}or another ${outputDir} to start from scratch.`;
   if (map.inputs.isLazy) return `Give ${keepHint}or another ${outputDir} to start from scratch.`;
   return (
     `Give ${update} to compute what differs (${plan} shows what), ${keepHint}or another ${outputDir} to start ` +

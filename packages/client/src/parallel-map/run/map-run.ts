@@ -17,7 +17,7 @@ import { prestartWorkers, withClient } from "../dispatch/map-client.js";
 import { localRules } from "../dispatch/map-cluster.js";
 import { checkCallsPerProcess, resolveInterpreter } from "../dispatch/python-route.js";
 import { wrapDiskFullError } from "../errors/disk-full.js";
-import { ClosedRunError, type MapFailure } from "../errors/map-errors.js";
+import { ClosedRunError } from "../errors/map-errors.js";
 import { callArguments } from "../inputs/inputs.js";
 import { clusterNotes } from "../options/cluster-options.js";
 import {
@@ -30,13 +30,9 @@ import {
 } from "../options/compute-options.js";
 import {
   adaptErrorToFrontend,
-  debugHint,
-  resumeHint,
   storedFunctionText,
   uncheckedInputsWarning,
-  viewResultsHint,
 } from "../report/advice.js";
-import { createMapError } from "../report/failure-text.js";
 import { rejectTooManyCalls } from "../report/file-count.js";
 import { checkLogfile, LogFile, logPath } from "../report/log-file.js";
 import { RunPrinter } from "../report/run-printer.js";
@@ -49,11 +45,17 @@ import { runsAsStored } from "../rerun/stored-code.js";
 import { previewPlan } from "../session/plan-run.js";
 import { RunSession } from "../session/run-session.js";
 import { hashLocally } from "../session/session-files.js";
-import { countEnded } from "../status/describe-run.js";
 import { hashOnCluster } from "./hash-on-cluster.js";
 import { handleInterrupts } from "./interrupts.js";
 import { MapReporter } from "./map-reporter.js";
 import { OutcomeQueue } from "./outcome-queue.js";
+import {
+  type DeferredError,
+  printFinalCounts,
+  type RunEnding,
+  reportOutcome,
+  showWarnings,
+} from "./run-ending.js";
 
 /** Where the calls are made. */
 interface ClusterLease {
@@ -65,8 +67,14 @@ interface ClusterLease {
   readonly release?: () => Promise<void>;
 }
 
-/** An error that is thrown later, such as why the container could not be finished. */
-type DeferredError = { readonly error: unknown } | undefined;
+/** @internal What a map asks of its submitter, if its calls are submitted while it runs. */
+export interface Growth {
+  /** Resolves to true once a call lacks a stored result, and to false if the map ends or stops before. */
+  needsWorkers(session: RunSession | undefined, stop: AbortSignal): Promise<boolean>;
+  /** The client of workers that another map has started for both. */
+  sharedClient(): Promise<Client | undefined>;
+  onClient(client: Client): void;
+}
 
 /**
  * An async iterator over the outcomes of a map, in completion order; returned by {@link ParallelMap.run}.
@@ -85,6 +93,7 @@ export class MapRun<R, O extends Output = "files">
 {
   #definition: MapDefinition;
   readonly #name: string;
+  readonly #growth: Growth | undefined;
   #rules: MapRules;
   readonly #storage: ReturnType<typeof storageRules>;
   readonly #report: MapReportBuilder;
@@ -100,10 +109,11 @@ export class MapRun<R, O extends Output = "files">
   #prestarted: ReturnType<typeof prestartWorkers> | undefined;
 
   /** @internal @throws ArgumentError for invalid options, or a command that cannot be run with these inputs */
-  constructor(definition: MapDefinition) {
+  constructor(definition: MapDefinition, growth?: Growth) {
     const { fn, inputs, options, isHere } = definition;
     const argumentsOf = inputs.isLazy ? undefined : (i: number) => callArguments(inputs, i);
     this.#definition = definition;
+    this.#growth = growth;
     this.#name = fn.name || "anonymous";
     try {
       this.#storage = storageRules(options);
@@ -218,7 +228,7 @@ export class MapRun<R, O extends Output = "files">
     signal?.throwIfAborted();
     const signals = [this.#closing.signal, this.#interrupt.signal, ...(signal ? [signal] : [])];
     const stop = AbortSignal.any(signals);
-    this.#prestarted = prestartWorkers(this.#definition, stop);
+    if (!this.#growth) this.#prestarted = prestartWorkers(this.#definition, stop);
     const computation = this.#compute(stop).finally(async () =>
       (await this.#prestarted)?.release(),
     );
@@ -226,7 +236,7 @@ export class MapRun<R, O extends Output = "files">
       this.#printer.printInterrupted(name);
       this.#interrupt.abort(new InterruptedError(name));
       await computation.catch(() => {});
-      await this.#printFinalCounts();
+      await printFinalCounts(this.#ending);
     };
     const removeHandler =
       isHere || handleSignals === false ? undefined : handleInterrupts(interrupt);
@@ -271,6 +281,8 @@ export class MapRun<R, O extends Output = "files">
         this.#printer.print(storedFunctionText(fn, options.advice));
       if ((this.#session?.settled.size ?? 0) === inputs.count)
         return await this.#deliverStored(calls);
+      if (this.#growth && !(await this.#growth.needsWorkers(this.#session, stop)))
+        return await this.#deliverStored(calls).then(() => stop.throwIfAborted());
       if (pythonError !== undefined) throw pythonError.error;
       if (isHere) await this.#runCalls(calls, { origin: "this process", scheduler: "" }, stop);
       else await this.#runOnCluster(calls, stop);
@@ -324,19 +336,15 @@ export class MapRun<R, O extends Output = "files">
     const log = logPath({ logfile, folder, name });
     if (log !== undefined) this.#printer.log = new LogFile(log);
     const keptCount = this.#session?.keptCount ?? 0;
-    this.#showWarnings();
+    showWarnings(this.#ending);
     const idiomWarnings = this.#session?.idiomWarnings ?? batchIdiomWarnings(this.#definition);
     for (const text of idiomWarnings) this.#printer.warnOfResults(text);
     const { shown = [], details = [] } = this.#session?.planLines ?? {};
     for (const line of shown) this.#printer.print(line);
     for (const line of details) this.#printer.printDetail(line);
-    if (inputs.isLazy && keptCount > 0) {
+    if (inputs.isLazy && !inputs.growing && keptCount > 0) {
       this.#printer.print(uncheckedInputsWarning(keptCount, options.advice), "WARNING");
     }
-  }
-
-  #showWarnings(): void {
-    for (const text of this.#session?.drainWarnings() ?? []) this.#printer.print(text, "WARNING");
   }
 
   /** Finishes without a cluster, when all results already exist or there are no calls. */
@@ -350,12 +358,12 @@ export class MapRun<R, O extends Output = "files">
     this.#report.begin();
     let closeError: DeferredError;
     try {
-      calls.deliverStored();
+      if (!this.#growth) calls.deliverStored();
     } finally {
       this.#report.end("complete");
       closeError = await this.#tryToClose("complete");
     }
-    this.#reportOutcome(closeError);
+    reportOutcome(this.#ending, closeError);
   }
 
   async #runOnCluster(calls: CallDispatcher, stop: AbortSignal): Promise<void> {
@@ -372,17 +380,20 @@ export class MapRun<R, O extends Output = "files">
     const { kept, batchSystem } = coordinator ?? clusterRequest;
     const local = coordinator ? batchSystem === undefined : options.local;
     const request = { ...clusterRequest, kept, batchSystem };
-    const cluster = { ...options, local, clusterRequest: request, signal: stop };
+    const shared = await this.#growth?.sharedClient();
+    const given = shared && { client: shared };
+    const cluster = { ...options, ...given, local, clusterRequest: request, signal: stop };
     const start = { definition: this.#definition, started: await this.#prestarted };
     this.#prestarted = undefined;
     await withClient({ ...cluster, ...start }, async (client, { origin, isOwn }, release) => {
+      this.#growth?.onClient(client);
       const scheduler = client.schedulerAddress;
       const { cluster: handle } = client.session;
       // Do not manage the jobs of a cluster that stays open, since it may get more work later.
       if (isOwn && options.stopClient !== false) calls.ownJobs = handle?.batchJobs;
       const notes = [
         ...[...this.#storage.notes, ...(this.#session?.notes ?? [])],
-        ...clusterNotes(options, handle, isOwn ? undefined : origin),
+        ...(shared ? [] : clusterNotes(options, handle, isOwn ? undefined : origin)),
         ...commandWarnings(fn, inputs.count),
       ];
       await coordinator?.onBegin(client.session.dashboard);
@@ -418,7 +429,7 @@ export class MapRun<R, O extends Output = "files">
     if (end === "cancelled") throw stopOrLost.reason;
     // Call failures take precedence over a container error, which may have the same cause, such as a full
     // disk.
-    this.#reportOutcome(closeError);
+    reportOutcome(this.#ending, closeError);
   }
 
   /** Closes the session, which finishes the container and then releases the run to other processes. */
@@ -441,50 +452,10 @@ export class MapRun<R, O extends Output = "files">
     );
   }
 
-  #reportOutcome(closeError: DeferredError): void {
-    const advice = this.#dispatcher?.resourceAdvice;
-    if (advice !== undefined) this.#printer.printResourceAdvice(advice);
-    if (this.#session !== undefined) this.#printer.printLinksNote(this.#session);
-    this.#showWarnings();
-    const warnedText = this.#dispatcher?.warnedText;
-    if (warnedText !== undefined) this.#printer.print(warnedText, "WARNING");
-    if (this.#report.failed > 0) {
-      const run = {
-        ...this.#report.failureSummary,
-        name: this.#name,
-        resultsContainer: this.resultsContainer,
-        isPython: this.#definition.options.advice === "python",
-        failuresFile: this.#session?.paths.failures,
-        resumeHint: this.#resumeHint(this.#rules.onError !== "continue"),
-        debugHint: (call: MapFailure) =>
-          debugHint(call, this.#session, this.#definition.options.advice),
-      };
-      if (this.#rules.onError !== "continue") throw createMapError(run);
-      this.#printer.printFailures(run);
-    }
-    if (closeError !== undefined) throw closeError.error;
-    if (this.#session !== undefined)
-      this.#printer.results(this.#session, this.#definition.options.advice);
-  }
-
-  /** @param withReport - whether to add how to view the report, because no later message will */
-  #resumeHint(withReport = false): string {
-    if (this.#session === undefined) return "";
-    const { paths, nameInFolder } = this.#session;
-    const run = [paths.folder, this.#definition.options.advice, nameInFolder] as const;
-    return resumeHint(...run) + (withReport ? `\n${viewResultsHint(...run)}` : "");
-  }
-
-  /**
-   * Prints the final counts after an interrupt. They are read from the folder, since calls may finish
-   * during cancellation.
-   */
-  async #printFinalCounts(): Promise<void> {
-    const { folder, name } = this.#session?.paths ?? {};
-    const endedCounts = folder && name ? await countEnded(folder, name) : undefined;
-    // A run that had not begun has been removed, so it cannot be resumed.
-    const hint = endedCounts === undefined ? "" : this.#resumeHint();
-    this.#printer.printFinalCounts(endedCounts ?? this.#report, hint);
+  get #ending(): RunEnding {
+    const { onError } = this.#rules;
+    const parts = { report: this.#report, printer: this.#printer, session: this.#session };
+    return { ...parts, definition: this.#definition, dispatcher: this.#dispatcher, onError };
   }
 }
 

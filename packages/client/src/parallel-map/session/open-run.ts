@@ -114,7 +114,8 @@ async function openWithNewPlan(
     const plan = isSame ? compared.plan : await compared.planFor(calls);
     proposal = { ...proposal, calls, compared: { ...compared, plan } };
   }
-  const isContainerComplete = isComplete(proposal) && (await holdsAllResults(state));
+  const isContainerComplete =
+    isComplete(proposal) && !map.inputs.growing && (await holdsAllResults(state));
   const next = nextRun(map, packed, proposal, isContainerComplete);
   const pending = new Set(proposal.compared.plan.pending);
   const newestById = new Map(proposal.calls.map((call) => [call.id, call.newest]));

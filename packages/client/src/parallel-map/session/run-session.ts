@@ -123,7 +123,8 @@ export class RunSession {
     const codeHash = code.at(-1)?.sha256 ?? "";
     this.origin = { runId, codeHash, fsync: map.options.fsync ?? fsync, seed };
     const inputs = argumentColumns(map.inputs);
-    const taken = inputs === undefined ? new TakenArguments(map.inputs, setup.taken) : undefined;
+    const isTaken = inputs === undefined && !map.inputs.growing;
+    const taken = isTaken ? new TakenArguments(map.inputs, setup.taken) : undefined;
     const { usages, done, room } = this;
     this.#columns = inputs;
     this.#arguments = taken;
@@ -174,8 +175,8 @@ export class RunSession {
   /** Stores the plan, unless that has been done. `begin`, `close` and `handOver` call this too. */
   async accept(): Promise<void> {
     if (this.#accepted !== undefined) return;
-    await this.#run.owner.refresh();
-    const { storedRun } = this.#run;
+    await this.opened.owner.refresh();
+    const { storedRun } = this.opened;
     const { frames } = await encodeValue(this.#setup.attributes);
     const acceptance = this.#acceptRun();
     await writeFrames(storedRun.paths.attributes, frames, { replace: true, after: acceptance });
@@ -183,9 +184,10 @@ export class RunSession {
   }
 
   async #acceptRun(): Promise<void> {
-    const { storedRun, kept } = this.#run;
-    const { restored } = this.#run.planned?.compared.plan ?? {};
-    const accept = () => acceptRun(this.#run, { ...storedRun, run: this.#runFile.run }, this.files);
+    const { storedRun, kept } = this.opened;
+    const { restored } = this.opened.planned?.compared.plan ?? {};
+    const accept = () =>
+      acceptRun(this.opened, { ...storedRun, run: this.#runFile.run }, this.files);
     // Making room would delete the results that the plan restores.
     this.#accepted = await (restored?.size ? accept() : this.room.write(accept));
     for (const id of restored?.keys() ?? []) this.#errors.remove(id);
@@ -199,17 +201,17 @@ export class RunSession {
 
   /** @throws NoRunError, FunctionShipError if a coordinator could not restore the map from its records */
   async checkRestorable(): Promise<void> {
-    const { planned, storedRun } = this.#run;
+    const { planned, storedRun } = this.opened;
     if (planned !== undefined) await checkRestorable(planned, storedRun);
   }
 
   /** The size of the serialized inputs, or 0 for a coordinator. */
   get inputBytes(): number {
-    return (this.#run.planned?.inputs.frames ?? []).reduce((sum, one) => sum + one.byteLength, 0);
+    return (this.opened.planned?.inputs.frames ?? []).reduce((sum, one) => sum + one.byteLength, 0);
   }
 
   get hasStoredInputs(): boolean {
-    return this.#run.storedRun.run.inputs.stored;
+    return this.opened.storedRun.run.inputs.stored;
   }
 
   /** The plan as text, if an update or redo was requested. */
@@ -222,8 +224,11 @@ export class RunSession {
 
   /** Returns the warnings about results, files and resources that have not been shown yet. */
   drainWarnings(): string[] {
-    const notes = [...damageWarnings(this.#run), ...fileCountWarnings(this.#setup.map, this.#run)];
-    const texts = [...warningsOf(this.#runFile.run), ...notes, ...this.#run.sizeWarnings];
+    const notes = [
+      ...damageWarnings(this.opened),
+      ...fileCountWarnings(this.#setup.map, this.opened),
+    ];
+    const texts = [...warningsOf(this.#runFile.run), ...notes, ...this.opened.sizeWarnings];
     return texts.filter((text) => !this.#shownWarnings.has(text) && this.#shownWarnings.add(text));
   }
 
@@ -245,10 +250,11 @@ export class RunSession {
   }
 
   get calls(): CallList {
-    return this.#run.storedRun.calls;
+    return this.opened.storedRun.calls;
   }
 
-  get #run(): OwnedRun {
+  /** The run as it was when this session opened it, with its plan. */
+  get opened(): OwnedRun {
     return this.#setup.run;
   }
 
@@ -257,12 +263,12 @@ export class RunSession {
   }
 
   get paths(): RunPaths {
-    return this.#run.storedRun.paths;
+    return this.opened.storedRun.paths;
   }
 
   /** Whether the container held all results when the run was opened. If so, the per-call files may be gone. */
   get isContainerComplete(): boolean {
-    return this.#run.isContainerComplete;
+    return this.opened.isContainerComplete;
   }
 
   /** Aborted if the folder disappears or another process takes the run over. The reason is the error to throw. */
@@ -272,7 +278,7 @@ export class RunSession {
 
   /** What workers must know to store results. */
   get job(): StorePlace & Pick<CallJob, "run"> {
-    const { rules, run: file, paths } = this.#run.storedRun;
+    const { rules, run: file, paths } = this.opened.storedRun;
     const { origin } = this;
     const run = { run: paths.run, runId: origin.runId };
     const location = { name: paths.name, payload: paths.written };
@@ -299,7 +305,7 @@ export class RunSession {
     // discarded.
     if (!isNew) await accessCheck?.checked;
     // The cluster may have taken hours to start, and the folder may hold another run by now.
-    await this.#run.owner.refresh();
+    await this.opened.owner.refresh();
     await this.accept();
     await this.files.begin(client);
     this.#journal.add({ state: "began", t: Date.now(), session, code: this.origin.codeHash });
@@ -316,11 +322,11 @@ export class RunSession {
   recordResult(index: number, written: WrittenResult, details: CallMetadata = {}): void {
     const { paths, done } = this;
     const i = taskIdAt(this.calls, index);
-    const { revision = 0 } = this.#run.storedRun.run;
+    const { revision = 0 } = this.opened.storedRun.run;
     const entry = doneEntry({ id: i, codeHash: this.origin.codeHash, revision }, written, details);
     const older = this.#accepted?.results.get(i)?.entry;
     if (paths.written === paths.payload) this.#journal.add(entry);
-    else promote(this.#run.state, this.#journal, { folder: paths.written, entry, older });
+    else promote(this.opened.state, this.#journal, { folder: paths.written, entry, older });
     this.usages.set(i, entry);
     this.#errors.remove(i);
     done.set(index, this.container.add(index, written));
@@ -343,13 +349,13 @@ export class RunSession {
 
   /** Returns the journal entry of a result that was kept from an earlier session. */
   keptEntry(index: number): CallMetadata | undefined {
-    return this.#run.kept.get(index)?.entry;
+    return this.opened.kept.get(index)?.entry;
   }
 
   /** Returns a call's failure or larger job size under an earlier coordinator. Such failures are not retried. */
   earlierFailure(index: number) {
     const firstSession = this.#setup.map.coordinator?.session ?? Number.POSITIVE_INFINITY;
-    const entry = this.#run.state.journal.setbacks.get(taskIdAt(this.calls, index));
+    const entry = this.opened.state.journal.setbacks.get(taskIdAt(this.calls, index));
     if (entry === undefined || entry.session < firstSession) return undefined;
     if (entry.state === "failed") return this.#errors.restoreFailure(entry);
     return { attempts: entry.attempt, size: entry.size };
@@ -385,7 +391,7 @@ export class RunSession {
     count: number,
     { continues = false }: { readonly continues?: boolean } = {},
   ): Promise<void> {
-    const { kind = "files" } = this.#run.storedRun.rules;
+    const { kind = "files" } = this.opened.storedRun.rules;
     let isComplete = false;
     await this.#watch.lookNow();
     try {
@@ -394,7 +400,7 @@ export class RunSession {
         await ensureRoomForRecords(this.paths);
         // Collect late results only if a container must list them. Otherwise their files are enough.
         if (continues && (kind === "files" || kind === "packed")) {
-          await collectLateResults(this.#run.storedRun, this.done, (i, late) =>
+          await collectLateResults(this.opened.storedRun, this.done, (i, late) =>
             this.recordResult(i, late),
           );
         }
@@ -415,7 +421,7 @@ export class RunSession {
    * longer needed.
    */
   async #reviewFiles(options: { readonly waits: boolean }): Promise<void> {
-    const { storedRun, kept } = this.#run;
+    const { storedRun, kept } = this.opened;
     const provenance = {
       revision: storedRun.run.revision ?? 0,
       codeHash: this.origin.codeHash,
@@ -425,7 +431,7 @@ export class RunSession {
     const warnings = await this.files.end(results, options);
     if (warnings === undefined) await this.files.save();
     else this.#runFile.replaceWarnings("files", warnings);
-    const loss = await dropKeptContainer(this.#run, this.#accepted?.keptContainer, this.done);
+    const loss = await dropKeptContainer(this.opened, this.#accepted?.keptContainer, this.done);
     if (loss !== undefined) this.#runFile.warn(loss);
   }
 
@@ -433,9 +439,9 @@ export class RunSession {
   async #writeResults(count: number): Promise<boolean> {
     const callCount = Number.isFinite(count) ? count : callsIn(this.done);
     const isComplete = await this.container.finish(callCount, gitAttributes(await this.#setup.git));
-    const isRewritten = !this.#run.isContainerComplete && !this.#run.isSettled;
+    const isRewritten = !this.opened.isContainerComplete && !this.opened.isSettled;
     if (isRewritten && isComplete && this.container.replacesFiles) await this.#runFile.markTidied();
-    await this.#failures.write(this.#run, callCount, this.skipped);
+    await this.#failures.write(this.opened, callCount, this.skipped);
     return isComplete;
   }
 
@@ -450,7 +456,7 @@ export class RunSession {
 
   async #release(outcome: SessionOutcome | "detached", dropsFiles = false): Promise<void> {
     const { paths } = this;
-    const { owner, storedRun } = this.#run;
+    const { owner, storedRun } = this.opened;
     const journal = this.#accepted?.journal;
     await this.#provenance.whenIdle();
     await this.#watch.end();
@@ -486,7 +492,7 @@ export class RunSession {
     await this.#provenance.whenIdle();
     await this.#watch.end();
     await this.#accepted?.journal.close();
-    await discardRun(this.#run, { withContainer: this.container.wasCreatedHere });
+    await discardRun(this.opened, { withContainer: this.container.wasCreatedHere });
   }
 
   get #progress() {

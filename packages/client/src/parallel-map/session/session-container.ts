@@ -16,7 +16,9 @@ import {
   isSafeView,
   type LinkReason,
   linkResults,
+  submittedArguments,
   type TakenArguments,
+  type TakenEntries,
   takenColumns,
   type WrittenResult,
 } from "@acme/runs";
@@ -52,7 +54,8 @@ export class SessionContainer {
   readonly #run: OwnedRun;
   readonly #room: SessionRoom;
   readonly #done: ContainerSources["done"];
-  readonly #consumedArguments: ContainerSources["taken"];
+  /** Returns the arguments read so far, if the inputs are lazy. */
+  readonly #takenArguments: () => TakenEntries | undefined;
   #content: ContainerContent;
   #keptElementCount = 0;
 
@@ -84,7 +87,8 @@ export class SessionContainer {
     this.#run = run;
     this.#room = contents.room;
     this.#done = contents.done;
-    this.#consumedArguments = contents.taken;
+    this.#takenArguments = () =>
+      map.inputs.growing ? submittedArguments(paths) : contents.taken?.taken;
     this.replacesFiles = deletesPayload(map, run.storedRun.run);
   }
 
@@ -127,9 +131,8 @@ export class SessionContainer {
   /** Returns the content with the current results, the call count, and any lazy inputs read so far. */
   #currentContent(count: number): ContainerContent {
     const attributes = { ...this.#content.attributes, n_inputs: BigInt(count) };
-    const inputs = this.#consumedArguments
-      ? takenColumns(this.#consumedArguments.taken, count)
-      : this.#content.inputs;
+    const taken = this.#takenArguments();
+    const inputs = taken ? takenColumns(taken, count) : this.#content.inputs;
     const results = Array.from({ length: count }, (_, i) => this.#done.get(i));
     return { ...this.#content, count, attributes, inputs, results };
   }

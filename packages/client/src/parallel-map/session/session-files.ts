@@ -296,15 +296,48 @@ export class SessionFiles {
     if (!hadCalls || isOlderRun(storedRun.run)) return undefined;
     if (waits) await this.#largeFileHashing;
     const files = await this.#inspect(results, true);
-    const { evidence, ofMap, unrecorded } = files;
+    const { evidence, unrecorded } = files;
     // Skip hashing after Ctrl-C. The next plan hashes the files that are still unchanged.
     if (waits) await this.#hashObserved(files);
     // Ignore write errors, since a full disk is reported when a result cannot be written.
     await mergeObservations(owner, storedRun.paths, unrecorded).catch(() => undefined);
     await this.save().catch(() => undefined);
     await this.#storeFoundModules(evidence.observations).catch(() => undefined);
+    const { blocking, blockingCode, doubtful } = this.#review(results, files);
+    const { update, redoDoubtful } = spellChoices(this.#map);
+    const nameCalls = makeCallsFormatter(scriptArrayIndices(this.#map), storedRun.calls);
+    const warn = (state: string, reasons: typeof doubtful, option: string) =>
+      reasons.size === 0
+        ? []
+        : [
+            `some results are ${state} (${firstOf(reasonTexts(reasons, nameCalls), "; ")}): ` +
+              `${option} computes them again`,
+          ];
+    const damaged = [...this.#keyByTaskId(results)].flatMap(([id, result]) =>
+      evidence.observations.isDamaged(id, result.revision) ? id : [],
+    );
+    return [
+      ...this.#changedScriptWarnings(files),
+      ...warn(
+        "unreliable",
+        new Map(damaged.length > 0 ? [[damageReason, damaged]] : []),
+        "a resume",
+      ),
+      ...warn("outdated", new Map([...blockingCode, ...blocking]), update),
+      ...warn("doubtful", doubtful, redoDoubtful),
+    ];
+  }
+
+  /** Returns the numbers of the results whose dependencies are no longer as they were. */
+  async changedCalls(results: ReadonlyMap<number, ResultInfo>): Promise<Set<number>> {
+    const { blocking, doubtful } = this.#review(results, await this.#inspect(results, false));
+    return new Set([...blocking.values(), ...doubtful.values()].flat());
+  }
+
+  #review(results: ReadonlyMap<number, ResultInfo>, { evidence, ofMap }: RunFiles) {
+    const { storedRun } = this.#run;
     const { revision = 0, code } = storedRun.run;
-    const { blocking, blockingCode, doubtful } = plan(
+    return plan(
       {
         revision,
         accepted: storedRun.calls,
@@ -330,28 +363,6 @@ export class SessionFiles {
         redo: new Set(),
       },
     );
-    const { update, redoDoubtful } = spellChoices(this.#map);
-    const nameCalls = makeCallsFormatter(scriptArrayIndices(this.#map), storedRun.calls);
-    const warn = (state: string, reasons: typeof doubtful, option: string) =>
-      reasons.size === 0
-        ? []
-        : [
-            `some results are ${state} (${firstOf(reasonTexts(reasons, nameCalls), "; ")}): ` +
-              `${option} computes them again`,
-          ];
-    const damaged = [...this.#keyByTaskId(results)].flatMap(([id, result]) =>
-      evidence.observations.isDamaged(id, result.revision) ? id : [],
-    );
-    return [
-      ...this.#changedScriptWarnings(files),
-      ...warn(
-        "unreliable",
-        new Map(damaged.length > 0 ? [[damageReason, damaged]] : []),
-        "a resume",
-      ),
-      ...warn("outdated", new Map([...blockingCode, ...blocking]), update),
-      ...warn("doubtful", doubtful, redoDoubtful),
-    ];
   }
 
   /** Hashes what the calls have read, and with the rest of the budget what they have written. */

@@ -1,0 +1,82 @@
+// Handles the `acme serve` requests of an `Executor`. Its maps run beside later requests, and tell of their
+// calls in events.
+import {
+  endKeptJobs,
+  type GrowingMap,
+  type ObjectsFolder,
+  ParallelMap,
+  SharedCluster,
+  type SubmittedOutcome,
+} from "@acme/client";
+import type { ServeRequest } from "@acme/protocol";
+import type { AnswerWriter } from "./answers.js";
+import { callErrorFields, errorFields } from "./error-fields.js";
+import { connectIfNamed, mapOptionsOf } from "./maps.js";
+
+type Request<Op> = ServeRequest & { readonly op: Op };
+
+export class GrowingMaps {
+  /** The folders of pickles, which stay until `endMaps`. */
+  readonly folders: ObjectsFolder[] = [];
+  readonly #answers: AnswerWriter;
+  readonly #cluster: SharedCluster;
+  /** By the id of the request that began them. `ended` never rejects. */
+  readonly #maps = new Map<number, { readonly map: GrowingMap; readonly ended: Promise<void> }>();
+
+  constructor(answers: AnswerWriter) {
+    this.#answers = answers;
+    this.#cluster = new SharedCluster((count) => void answers.send({ event: "slots", count }));
+  }
+
+  async grow(request: Request<"grow">, signal: AbortSignal): Promise<void> {
+    const client = await connectIfNamed(request.options, signal);
+    const options = { ...mapOptionsOf(request), client, signal };
+    const parts = { cluster: this.#cluster, onOutcome: this.#send.bind(this) };
+    const map = ParallelMap.growFromPython(request.map, options, parts);
+    const ended = map.ended
+      .finally(() => client?.close())
+      .catch((error: unknown) =>
+        this.#answers.send({ event: "stopped", map: request.id, ...errorFields(error, signal) }),
+      )
+      .finally(() => this.#maps.delete(request.id));
+    this.#maps.set(request.id, { map, ended });
+  }
+
+  /** Ignores the calls of a map that has stopped, since Python fails them when it hears of that. */
+  submit({ map, entries, calls }: Request<"submit">): void {
+    const data = entries.map((text) => Buffer.from(text, "base64"));
+    const withData = calls.map((call) => {
+      const { references, positional, folder, repeat } = call;
+      const own = Object.entries(call.entries).map(([name, at]) => [name, data[at]]);
+      const carried = { positional, folder, repeat, entries: Object.fromEntries(own) };
+      return [call, { ...references, "(carried)": carried }] as const;
+    });
+    this.#maps.get(map)?.map.submit(withData);
+  }
+
+  finish({ map: id }: Request<"finish">): void {
+    const { map } = this.#maps.get(id) ?? {};
+    if (map !== undefined && !this.#cluster.isOwner(map)) map.finish();
+  }
+
+  /** Resolves when all calls have ended, and the maps' jobs are cancelled. */
+  async end(): Promise<void> {
+    if (this.#maps.size + this.folders.length === 0) return;
+    for (const endsOwner of [false, true]) {
+      const maps = [...this.#maps.values()].filter(
+        ({ map }) => endsOwner || !this.#cluster.isOwner(map),
+      );
+      for (const { map } of maps) map.finish();
+      await Promise.all(maps.map(({ ended }) => ended));
+    }
+    await Promise.all([endKeptJobs(), ...this.folders.splice(0).map((one) => one.release())]);
+  }
+
+  #send(outcome: SubmittedOutcome): Promise<void> {
+    const { id: position } = outcome;
+    if ("failure" in outcome)
+      return this.#answers.send({ event: "failed", position, ...callErrorFields(outcome.failure) });
+    const { pickle, recipe, durationMs: ms } = outcome;
+    return this.#answers.sendValue(pickle, { position, recipe, ms, isTrusted: true });
+  }
+}

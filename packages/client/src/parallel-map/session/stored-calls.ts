@@ -1,0 +1,98 @@
+// Gives each call of a growing map its position in the run, and reads the results for Python.
+import type { SubmittedCall } from "@acme/protocol";
+import {
+  appendSubmitted,
+  isRead,
+  type Observations,
+  PythonValues,
+  type ResultForPython,
+  readSubmitted,
+  type SubmittedLine,
+  statOf,
+  type WrittenResult,
+} from "@acme/runs";
+import { OtherUsersRunError } from "../errors/map-errors.js";
+import { findOtherAuthor } from "../status/run-author.js";
+import type { RunSession } from "./run-session.js";
+
+export class StoredCalls {
+  readonly #session: RunSession;
+  /** The positions that earlier sessions have given out, by key. */
+  readonly #positions = new Map<string, number>();
+  readonly #values: PythonValues;
+  /** The change times of the paths that have been looked at since the plan. */
+  readonly #changeTimes = new Map<string, number | undefined>();
+  #changedCalls: ReadonlySet<number> = new Set();
+  #nextPosition: number;
+
+  /** @throws OtherUsersRunError */
+  constructor(session: RunSession) {
+    const { state, storedRun } = session.opened;
+    const author = findOtherAuthor(state.storedRun);
+    if (author !== undefined) {
+      const reason = "reading its results executes their code; give another output_dir";
+      throw new OtherUsersRunError(storedRun.paths.folder, author, reason);
+    }
+    this.#session = session;
+    this.#values = new PythonValues(state);
+    this.#nextPosition = state.count;
+    for (const { i, key } of readSubmitted(session.paths)) {
+      this.#positions.set(key, i);
+      this.#nextPosition = Math.max(this.#nextPosition, i + 1);
+    }
+  }
+
+  /** Returns the position of each call. Those in the session's `done` have their result. */
+  async place(calls: readonly SubmittedCall[]): Promise<number[]> {
+    const { paths, origin, done } = this.#session;
+    const known = calls.map(({ key }) => this.#positions.get(key));
+    await this.#lookForChanges(
+      known.filter((at): at is number => at !== undefined && done.has(at)),
+    );
+    const lines: SubmittedLine[] = [];
+    const positions = calls.map(({ key, labels }, k) => {
+      const position = known[k];
+      if (position !== undefined && !this.#changedCalls.has(position)) return position;
+      lines.push({ i: this.#nextPosition, key, labels });
+      return this.#nextPosition++;
+    });
+    if (lines.length > 0) appendSubmitted(paths, lines, { syncs: origin.fsync });
+    return positions;
+  }
+
+  read(position: number): ResultForPython {
+    const { done, paths } = this.#session;
+    return this.#values.inFolder(paths.payload, position, done.get(position) as WrittenResult);
+  }
+
+  /** The program goes on after the plan, and may rewrite a file before it submits the call that reads it. */
+  async #lookForChanges(positions: readonly number[]): Promise<void> {
+    const { planned, kept } = this.#session.opened;
+    if (planned === undefined) return;
+    const { files, lookedMs } = planned.compared;
+    const { observations } = files.evidence;
+    let hasChanged = false;
+    for (const path of new Set(positions.flatMap((id) => pathsUsed(observations, id)))) {
+      const changeMs = statOf(path)?.ctimeMs;
+      const wasThere = files.evidence.today.value("path", path) !== "absent";
+      const isAsPlanned = changeMs === undefined ? !wasThere : changeMs < lookedMs - coarseTimeMs;
+      hasChanged ||= this.#changeTimes.has(path)
+        ? this.#changeTimes.get(path) !== changeMs
+        : !isAsPlanned;
+      this.#changeTimes.set(path, changeMs);
+    }
+    if (hasChanged) this.#changedCalls = await this.#session.files.changedCalls(kept);
+  }
+}
+
+/** File systems round their times, by up to this much. */
+const coarseTimeMs = 2_000;
+
+function pathsUsed(observations: Observations, id: number): string[] {
+  return (observations.attempts.get(id) ?? [])
+    .flatMap((one) => [...observations.listsOf(one), one.persistent])
+    .flat()
+    .filter((entry) => isRead(entry) || entry[0] === "path" || entry[0] === "listing")
+    .map(([, path]) => path)
+    .filter((path) => !observations.outputs.has(path));
+}

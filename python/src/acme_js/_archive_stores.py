@@ -1,0 +1,91 @@
+"""The places of an archive: a zip file with the large buffers beside it, or this process."""
+
+from __future__ import annotations
+
+import contextlib
+import io
+import os
+import uuid
+import zipfile
+from collections.abc import Iterator
+from typing import IO, Any
+
+
+class FolderArchive(contextlib.ExitStack):
+    """Complete at the end of its ``with`` block. Only large buffers are reused from earlier maps."""
+
+    def __init__(self, folder: str, syncs: bool, is_private: bool) -> None:
+        super().__init__()
+        self._folder, self._syncs, self._is_private = folder, syncs, is_private
+        self._files = {f"{uuid.uuid4().hex}.zip": None}
+        self._names: set[str] = set()
+        file = self.enter_context(self._publishing(self.files[0]))
+        self._zipped = self.enter_context(zipfile.ZipFile(file, "w"))
+
+    @property
+    def files(self) -> list[str]:
+        """The first is the zip file."""
+        return list(self._files)
+
+    def add(self, name: str, data: bytes | memoryview) -> None:
+        if name not in self._names:
+            self._zipped.writestr(name, data)
+            self._names.add(name)
+
+    def add_large(self, name: str, buffer: memoryview) -> None:
+        if not os.path.exists(os.path.join(self._folder, name)):
+            with self._publishing(name) as file:
+                file.write(buffer)
+        self._files[name] = None
+
+    def _publishing(self, name: str) -> contextlib.AbstractContextManager[Any]:
+        return publishing(os.path.join(self._folder, name), self._syncs, self._is_private)
+
+
+class MemoryArchive:
+    """Its large buffers are the program's own memory, and must be used before that changes."""
+
+    def __init__(self, is_private: bool) -> None:
+        self.is_private = is_private
+        self.entries: dict[str, bytes] = {}
+        self.buffers: dict[str, memoryview] = {}
+
+    def add(self, name: str, data: bytes | memoryview) -> None:
+        if name not in self.entries:
+            self.entries[name] = bytes(data)
+
+    def add_large(self, name: str, buffer: memoryview) -> None:
+        self.buffers[name] = buffer
+
+    def zipped(self) -> bytes:
+        file = io.BytesIO()
+        with zipfile.ZipFile(file, "w") as zipped:
+            for name, data in self.entries.items():
+                zipped.writestr(name, data)
+        return file.getvalue()
+
+    def write(self, folder: str, syncs: bool) -> list[str]:
+        """Returns the files written."""
+        with FolderArchive(folder, syncs, self.is_private) as archive:
+            for name, data in self.entries.items():
+                archive.add(name, data)
+            for name, buffer in self.buffers.items():
+                archive.add_large(name, buffer)
+        return archive.files
+
+
+@contextlib.contextmanager
+def publishing(path: str, syncs: bool = False, is_private: bool = False) -> Iterator[IO[bytes]]:
+    """Writes a file atomically and, with ``syncs``, durably."""
+    temporary = f"{path}.{uuid.uuid4().hex}.tmp"
+    try:
+        mode = 0o600 if is_private else 0o666
+        with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as file:
+            yield file
+            file.flush()
+            if syncs:
+                os.fsync(file.fileno())
+        os.replace(temporary, path)
+    finally:
+        if os.path.exists(temporary):
+            os.remove(temporary)

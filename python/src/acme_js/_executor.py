@@ -1,0 +1,238 @@
+"""The standard library's ``Executor``, with the workers and stored results of maps."""
+
+from __future__ import annotations
+
+import collections
+import concurrent.futures
+import functools
+import itertools
+import os
+import re
+import sys
+import threading
+import time
+import weakref
+from collections.abc import Callable, Iterable, Iterator, Sequence, Sized
+from concurrent.futures import Future
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from acme_js._arguments import Calls, Column, positional_names
+from acme_js._errors import AcmeError
+from acme_js._options import checked_for_series
+
+if TYPE_CHECKING:
+    from acme_js._growing_maps import GrowingMaps
+
+T = TypeVar("T")
+
+#: ``map`` pickles this many calls together, so that the first run while it reads the others.
+BATCH_CALLS = 256
+POINT_BYTES = 2**14
+
+#: These options concern one map, or results whose number is known.
+_NOT_OPTIONS = "on_error single_file write_pickle cleanup_payload needs makes".split()
+
+#: The types of values that cannot change.
+_FIXED = (type(None), bool, int, float, complex, str, bytes)
+
+_unfinished: weakref.WeakSet[GrowingMaps] = weakref.WeakSet()
+
+
+class Executor(concurrent.futures.Executor):
+    """Runs submitted calls on this machine or in batch jobs, as a ``concurrent.futures.Executor``.
+
+    It also serves as ``pool=`` for emcee and dynesty, and its ``map`` as ``workers=`` for SciPy.
+
+    >>> with Executor(partition="short", output_dir="chain") as pool:  # doctest: +SKIP
+    ...     emcee.EnsembleSampler(32, 3, log_probability, pool=pool).run_mcmc(start, 500)
+
+    Parameters
+    ----------
+    max_workers:
+        The standard library's name for ``n_workers``.
+    **options:
+        Options of a map, such as ``n_workers``, ``partition``, ``mem_per_call`` and ``retries``.
+        With ``output_dir``, results are stored, and calls that the folder has do not run again.
+    """
+
+    size: int
+    """``n_workers``, or else this machine's cores. dynesty submits so many calls at once."""
+
+    def __init__(self, max_workers: int | None = None, **options: Any) -> None:
+        from acme_js._growing_maps import GrowingMaps
+
+        if max_workers is not None:
+            if max_workers <= 0:
+                raise ValueError("max_workers must be greater than 0")
+            if options.setdefault("n_workers", max_workers) != max_workers:
+                raise TypeError("max_workers and n_workers contradict each other: leave one out")
+        options = checked_for_series(options, "Executor", _NOT_OPTIONS)
+        # A search makes many small calls, and a file for each would exhaust a quota.
+        stored = {"pack": True} if options.get("output_dir") else {}
+        self._maps = GrowingMaps({"python": sys.executable, "verbose": False, **stored, **options})
+        workers = options.get("n_workers")
+        self.size = workers if isinstance(workers, int) else os.cpu_count() or 1
+        self._is_shut_down = False
+        self._lock = threading.RLock()
+        _unfinished.add(self._maps)
+        self._close_later = weakref.finalize(self, _close_in_thread, self._maps)
+        self._close_later.atexit = False
+
+    def submit(self, fn: Callable[..., T], /, *args: Any, **kwargs: Any) -> Future[T]:
+        """Schedules ``fn(*args, **kwargs)``, and returns its future.
+
+        The call gets copies of its arguments and variables as they are now.
+
+        >>> executor.submit(pow, 2, 10).result()  # doctest: +SKIP
+        1024
+        """
+        return self._submit_rows(fn, [args], kwargs)[0]
+
+    def map(
+        self,
+        fn: Callable[..., T],
+        *iterables: Iterable[Any],
+        timeout: float | None = None,
+        chunksize: int = 1,
+        buffersize: int | None = None,
+    ) -> Iterator[T]:
+        """Like the built-in ``map``, with the calls on workers. It is quicker than ``submit``.
+
+        ``chunksize`` has no effect, since short calls are grouped anyway. With ``buffersize``, at
+        most so many calls are submitted whose results have not been taken.
+
+        >>> list(executor.map(abs, [-1, -2]))  # doctest: +SKIP
+        [1, 2]
+        """
+        if buffersize is not None and not isinstance(buffersize, int):
+            raise TypeError("buffersize must be an integer or None")
+        if buffersize is not None and buffersize < 1:
+            raise ValueError("buffersize must be None or > 0")
+        if chunksize < 1:
+            raise ValueError("chunksize must be >= 1")
+        end = None if timeout is None else time.monotonic() + timeout
+        rows: Iterator[Any] = zip(*iterables, strict=False)
+        first = itertools.islice(rows, buffersize)
+        futures = collections.deque(self._submit_rows(fn, [], {}))
+        for batch in _batches(first, not all(isinstance(one, Sized) for one in iterables)):
+            futures += self._submit_rows(fn, batch, {})
+        executor = weakref.ref(self)
+
+        def submit_next() -> None:
+            if buffersize and (alive := executor()) is not None:
+                futures.extend(alive._submit_rows(fn, list(itertools.islice(rows, 1)), {}))
+
+        return _results(futures, submit_next, end)
+
+    def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
+        """Accepts no further calls, and ends its jobs once the submitted calls have ended.
+
+        Ctrl-C while it waits, or within a ``with`` block, stops the running calls too.
+        """
+        with self._lock:
+            self._is_shut_down = True
+        if cancel_futures:
+            self._maps.cancel_waiting()
+        if not wait:
+            self._close_later()
+            return
+        try:
+            self._maps.close()
+        except KeyboardInterrupt:
+            self._maps.stop()
+            self._maps.close()
+            raise
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind is not None and issubclass(kind, KeyboardInterrupt):
+            self._maps.stop()
+        self.shutdown()
+
+    def _submit_rows(
+        self, fn: Callable[..., Any], rows: Sequence[Sequence[Any]], keywords: dict[str, Any]
+    ) -> list[Future[Any]]:
+        with self._lock:
+            if self._is_shut_down:
+                raise RuntimeError("cannot schedule new futures after shutdown")
+            if _is_exiting:
+                raise RuntimeError("cannot schedule new futures after interpreter shutdown")
+            try:
+                return self._maps.submit(*_calls_of(fn, rows, keywords)) if rows else []
+            except (concurrent.futures.BrokenExecutor, AcmeError):
+                raise
+            except Exception as error:
+                if len(rows) > 1:
+                    return [self._submit_rows(fn, [row], keywords)[0] for row in rows]
+                failed: Future[Any] = Future()
+                failed.set_exception(error)
+                return [failed]
+
+
+def _batches(rows: Iterator[Any], are_lazy: bool) -> Iterator[list[Any]]:
+    """A generator may change a value after yielding it, so such a row is pickled at once."""
+    batch = []
+    for row in rows:
+        is_safe = not are_lazy or all(type(one) in _FIXED or _is_point(one) for one in row)
+        copies = are_lazy and is_safe
+        batch.append([one.copy("K") if copies and _is_point(one) else one for one in row])
+        if len(batch) == BATCH_CALLS or not is_safe:
+            yield batch
+            batch = []
+    yield batch
+
+
+def _is_point(value: Any) -> bool:
+    """Whether it is a small array of numbers, such as samplers yield."""
+    is_array = type(value) is getattr(sys.modules.get("numpy"), "ndarray", None)
+    return is_array and value.nbytes <= POINT_BYTES and not value.dtype.hasobject
+
+
+def _calls_of(
+    fn: Callable[..., Any], rows: Sequence[Sequence[Any]], keywords: dict[str, Any]
+) -> tuple[Callable[..., Any], str, Calls]:
+    """The values of a ``partial`` become arguments, so that they identify the call."""
+    gap = getattr(functools, "Placeholder", object())
+    while type(fn) is functools.partial and not any(one is gap for one in fn.args):
+        rows, keywords = [(*fn.args, *row) for row in rows], {**fn.keywords, **keywords}
+        fn = fn.func
+    positional = positional_names(fn, len(rows[0]), keywords.keys())
+    columns = dict(zip(positional, map(Column, map(list, zip(*rows, strict=True))), strict=True))
+    columns.update({name: Column([one] * len(rows)) for name, one in keywords.items()})
+    name = re.sub(r"^_+|\W", "", str(getattr(fn, "__name__", type(fn).__name__))) or "call"
+    return fn, name, Calls.of_columns(columns, positional, len(rows))
+
+
+def _results(
+    futures: collections.deque[Future[T]], submit_next: Callable[[], None], end: float | None
+) -> Iterator[T]:
+    try:
+        while futures:
+            submit_next()
+            futures[0].exception(None if end is None else end - time.monotonic())
+            # No variable holds the future, so that a result is freed once it has been used.
+            yield futures.popleft().result()
+    finally:
+        for future in futures:
+            future.cancel()
+
+
+def _close_in_thread(maps: GrowingMaps) -> None:
+    threading.Thread(target=maps.close, daemon=True).start()
+
+
+_is_exiting = False
+
+
+def _finish_all() -> None:
+    """Submitted calls are finished before Python exits, as in the standard library."""
+    global _is_exiting
+    _is_exiting = True
+    for maps in list(_unfinished):
+        if isinstance(getattr(sys, "last_value", None), KeyboardInterrupt):
+            maps.stop()
+        maps.close()
+
+
+# Unlike those of `atexit`, these handlers run while threads still can.
+threading._register_atexit(_finish_all)  # type: ignore[attr-defined]
+os.register_at_fork(after_in_child=_unfinished.clear)
