@@ -13,6 +13,7 @@ import linecache
 import operator
 import pickle
 import sys
+import weakref
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -34,6 +35,9 @@ Call = pickler.Call
 _MAIN = Call(importlib.import_module, "__main__")
 _CLASS_IDS = Call(getattr, pickler.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_CLASS")
 _CLASSES = Call(getattr, pickler.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_ID")
+
+#: The classes that calls have got, by fingerprint. One that a function defines has no other name.
+sent_classes: weakref.WeakValueDictionary[str, type] = weakref.WeakValueDictionary()
 
 
 class ArchiveWriter:
@@ -214,6 +218,7 @@ class _Layer(pickler.Pickler):
         if isinstance(definition, type):
             # Replace cloudpickle's random id, so that a result finds its class in any kernel.
             digest = self._archive.found.of_definition(definition).digest
+            sent_classes[digest] = definition
             steps.append(Call(operator.setitem, _CLASS_IDS, definition, digest))
             steps.append(Call(operator.setitem, _CLASSES, digest, definition))
         return steps

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import binascii
 import collections
+import sys
 import threading
 from collections.abc import Callable
 from concurrent.futures import BrokenExecutor, Future
@@ -40,9 +41,15 @@ class CallQueue:
     """``on_end`` gets each call that has ended or is cancelled."""
 
     def __init__(
-        self, slots: int, tell: Callable[[dict[str, Any]], None], on_end: Callable[[Call], None]
+        self,
+        options: dict[str, Any],
+        tell: Callable[[dict[str, Any]], None],
+        on_end: Callable[[Call], None],
     ) -> None:
-        self._slots, self._tell, self._on_end = slots, tell, on_end
+        self._tell, self._on_end = tell, on_end
+        self._parallelism: int = options.get("parallelism", sys.maxsize)
+        #: How many calls can run at once.
+        self._slots: int = min(options.get("nWorkers", 1), self._parallelism)
         self._changed = threading.Condition()
         self._waiting: collections.deque[Call] = collections.deque()
         self._sent: dict[int, Call] = {}
@@ -92,7 +99,7 @@ class CallQueue:
             ids = [event["position"]]
             self._durations_ms.append(event.get("ms", 0 if kind == "value" else AHEAD_MS))
         elif kind == "slots":
-            self._slots = event["count"]
+            self._slots = min(event["count"], self._parallelism)
         elif kind == "stopped":
             error = AcmeError(event["message"], event["code"])
             self.errors[event["map"]] = self.untold[event["map"]] = error

@@ -49,7 +49,7 @@ class Executor(concurrent.futures.Executor):
     Parameters
     ----------
     max_workers:
-        The standard library's name for ``n_workers``.
+        The most calls that run at once, each on a worker of its own.
     **options:
         Options of a map, such as ``n_workers``, ``partition``, ``mem_per_call`` and ``retries``.
         With ``output_dir``, results are stored, and calls that the folder has do not run again.
@@ -66,6 +66,7 @@ class Executor(concurrent.futures.Executor):
                 raise ValueError("max_workers must be greater than 0")
             if options.setdefault("n_workers", max_workers) != max_workers:
                 raise TypeError("max_workers and n_workers contradict each other: leave one out")
+            options.setdefault("parallelism", max_workers)
         options = checked_for_series(options, "Executor", _NOT_OPTIONS)
         # A search makes many small calls, and a file for each would exhaust a quota.
         stored = {"pack": True} if options.get("output_dir") else {}

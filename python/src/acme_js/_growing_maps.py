@@ -62,7 +62,7 @@ class GrowingMaps:
         self._channel: Channel | None = None
         self._buffers = BufferFiles(lambda: self._place(isTemporary=True)["objects"])
         self._queue = CallQueue(
-            self._options.get("nWorkers", 1),
+            self._options,
             lambda request: self._connect().tell(request),
             lambda call: self._buffers.release(call.pickled.files),
         )

@@ -15,6 +15,7 @@ from typing import Any
 import numpy
 
 from acme_js import _fingerprint_0_3
+from acme_js._archive import sent_classes
 from acme_js._errors import AcmeError
 from acme_js._fingerprint import Fingerprints
 
@@ -92,13 +93,14 @@ class _Unpickler(pickle.Unpickler):
         for part in name.split("."):
             kind = getattr(kind, part, None)
         values = self._values
-        with contextlib.suppress(TypeError):
-            if isinstance(kind, type) and (
-                values.fingerprints.of_definition(kind).digest == fingerprint
-                or values.former_fingerprints.of_definition(kind) == fingerprint
-            ):
-                self._own.append(kind)
-                return kind
+        for one in kind, sent_classes.get(fingerprint):
+            with contextlib.suppress(TypeError):
+                if isinstance(one, type) and (
+                    values.fingerprints.of_definition(one).digest == fingerprint
+                    or values.former_fingerprints.of_definition(one) == fingerprint
+                ):
+                    self._own.append(one)
+                    return one
         return None
 
 

@@ -106,9 +106,10 @@ class Quick(InFolder):
             first = pool.submit(blocked, "go")
             others = [pool.submit(logged, x) for x in range(5)]
             until(lambda: os.path.exists("go.began"))
-            self.assertEqual((first.running(), first.cancel(), others[2].cancel()), (1, 0, 1))
+            states = first.running(), first.cancel(), others[2].cancel()
             pool.shutdown(wait=False, cancel_futures=True)
             Path("go").touch()
+        self.assertEqual(states, (True, False, True))
         self.assertEqual([one.cancelled() for one in others], [False] + [True] * 4)
         self.assertEqual((first.result(), calls()), ("go", ["0"]))
 
@@ -188,8 +189,10 @@ class Stored(InFolder):
         command = [sys.executable, "search.py"]
         with subprocess.Popen(command, stdin=subprocess.PIPE) as first:
             until(lambda: os.path.exists("stopped"))
-            for pid in [first.pid, *descendants(first.pid)]:
+            pids = [first.pid, *descendants(first.pid)]
+            for pid in pids:
                 os.kill(pid, signal.SIGKILL)
+            until(lambda: not any(read(f"/proc/{pid}/cmdline") for pid in pids))
         self.assertEqual(len(calls()), 24)
         resumed = subprocess.check_output(command)
         self.assertEqual(len(calls()), 16)

@@ -337,7 +337,8 @@ const isLocal = ({ host, pidNamespace }: Token): boolean =>
   host === hostname() && (pidNamespace === undefined || pidNamespace === ownPidNamespace());
 
 function isAliveLocally({ pid, birth }: Token): boolean {
-  if (!processExists(pid)) return false;
+  // Some containers never reap a process whose parent was killed with it.
+  if (!processExists(pid) || processStat(pid)?.state === "Z") return false;
   const currentBirth = readProcessIdentity(pid);
   return currentBirth === "" || birth === "" || currentBirth === birth;
 }

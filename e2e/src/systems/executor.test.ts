@@ -1,0 +1,53 @@
+// The Executor with CPython's own tests, and with emcee, dynesty and SciPy, here and on SLURM. It is installed
+// from the wheel into a fresh environment. The cases are in python/tests/executor.
+import { mkdtempSync } from "node:fs";
+import { join } from "node:path";
+import { execa } from "execa";
+import { expect, it } from "vitest";
+import { Installation, installingMs, pythonProject } from "../python/installed.js";
+import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
+import { slurmFarm } from "../slurm/farm.js";
+
+const cases = join(pythonProject, "tests/executor");
+const timeout = 3 * installingMs;
+
+let installing: Promise<Installation> | undefined;
+
+/** In the farm's folder, which its nodes see, and which is deleted with it. */
+async function install(context: SkippableContext): Promise<Installation> {
+  const farm = await slurmFarm(context);
+  const installation = new Installation(mkdtempSync(join(farm.shared, "executor-")), farm.env);
+  await installation.create(context);
+  await installation.pip("install", pythonProject, "dynesty", "emcee", "pytest", "scipy");
+  return installation;
+}
+
+async function expectCases(installation: Installation, file: string, variables: object) {
+  const { python, env, folder: cwd } = installation;
+  const options = ["-q", "--assert=plain", "-p", "no:cacheprovider", `--basetemp=${cwd}/cases`];
+  const words = ["-m", "pytest", ...options, join(cases, file)];
+  const how = { cwd, env: { ...env, ...variables }, reject: false };
+  const { exitCode, stdout } = await execa(python, words, how);
+  expect(exitCode, stdout).toBe(0);
+}
+
+it.for([
+  ["on this machine", "0"],
+  ["on SLURM", "1"],
+] as const)("serves samplers and optimizers %s", { timeout }, async ([, JOBS], context) => {
+  installing ??= install(context);
+  await expectCases(await installing, "test_samplers.py", { JOBS });
+});
+
+it("passes CPython's tests of any executor", { timeout }, async (context) => {
+  installing ??= install(context);
+  const installation = await installing;
+  const download = "apt-get download libpython3.11-testsuite && dpkg -x libpython*.deb suite";
+  try {
+    await execa("sh", ["-c", download], { cwd: installation.folder });
+  } catch (error) {
+    skipWithReason(context, "Debian's test suite of Python 3.11 is not available", error);
+  }
+  const CPYTHON_TESTS = join(installation.folder, "suite/usr/lib/python3.11/test");
+  await expectCases(installation, "test_standard.py", { CPYTHON_TESTS });
+});
