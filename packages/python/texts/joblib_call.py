@@ -9,12 +9,16 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from . import pickler
+from .scored_failures import ScoredFailures
 
 #: The columns that are not arguments. No parameter can have such a name.
 FUNCTION, CALLBACKS, ORDER = "(function)", "(callbacks)", "(order of keywords)"
-#: These two do not identify a call. The first has the wrapper of scikit-learn and the backend for
-#: nested calls, and the second the arguments that only say how far a search has come.
+#: These two do not identify a call. The first has the wrapper of scikit-learn, the backend for
+#: nested calls and the attempt, and the second the arguments that say how far a search has come.
 CONTEXT, BOOKKEEPING = "(context)", "(bookkeeping)"
+#: The result of a call whose lack of memory scikit-learn has hidden has these two keys, for the
+#: attempt and for what the call has returned.
+OUT_OF_MEMORY, VALUE = "(out of memory)", "(value)"
 #: A larger exception is reported by its name and message alone.
 EXCEPTION_BYTES = 2**20
 #: Of a longer traceback, the end is sent.
@@ -40,7 +44,8 @@ class JoblibCall:
 
         given = {name: one for name, one in row.items() if one is not Absent}
         function = given.pop(FUNCTION, self.function)
-        wrapper, (backend, n_jobs) = given.pop(CONTEXT)
+        # A call that 0.5.0 has stored has no attempt.
+        wrapper, (backend, n_jobs), *attempt = given.pop(CONTEXT)
         # The callbacks are only there to be compared. The call has them in its bookkeeping.
         given.pop(CALLBACKS, None)
         given.update(given.pop(BOOKKEEPING, {}))
@@ -51,11 +56,12 @@ class JoblibCall:
             function = kind(function)
             vars(function).update(state)
         try:
-            with joblib.parallel_config(backend=backend, n_jobs=n_jobs):
-                return function(*args, **given)
+            with joblib.parallel_config(backend=backend, n_jobs=n_jobs), ScoredFailures() as seen:
+                value = function(*args, **given)
         except BaseException as error:
             _attach_pickle(error)
             raise
+        return {OUT_OF_MEMORY: "".join(attempt), VALUE: value} if seen.has_lacked_memory else value
 
 
 def _attach_pickle(error: BaseException) -> None:

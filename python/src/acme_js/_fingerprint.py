@@ -27,7 +27,7 @@ from typing import Any
 import cloudpickle
 import numpy
 
-from acme_js import _arrays, _bytecode, _caches, _libraries, _omegaconf
+from acme_js import _arrays, _bytecode, _caches, _estimators, _libraries, _omegaconf
 from acme_js._fields import Field, attributes_of, entries_of, reduced_fields
 from acme_js._modules import UsersModules
 from acme_js._programs import definitions, generators
@@ -59,9 +59,18 @@ class Fingerprints:
     It keeps all visited values alive, so use a new instance for each map. Without
     ``empties_caches``, the caches that format 2 did not know count as state. Without
     ``resolves_configs``, a config counts by its pickle, as it did up to 0.5.0.
+    ``ignored_effort`` names parts of estimators that do not count: see ``_estimators.py``.
     """
 
-    def __init__(self, empties_caches: bool = True, resolves_configs: bool = True) -> None:
+    def __init__(
+        self,
+        empties_caches: bool = True,
+        resolves_configs: bool = True,
+        ignored_effort: frozenset[str] = frozenset(),
+    ) -> None:
+        self.ignored_effort = ignored_effort
+        #: Those of them that the map has.
+        self.dropped_effort: set[str] = set()
         self.resolves_configs, self.has_resolved_configs = resolves_configs, False
         self.empties_caches = empties_caches
         self.has_emptied_caches = False
@@ -428,6 +437,9 @@ class _Walk:
         reduced = reducer(value) if reducer else kind.__reduce_ex__(value, 5)
         emptied = _caches.emptied(value, reduced) if self._found.empties_caches else reduced
         self._found.has_emptied_caches |= emptied is not reduced
+        if ignored := self._found.ignored_effort:
+            emptied, dropped = _estimators.without_effort(value, emptied, ignored)
+            self._found.dropped_effort |= dropped
         if isinstance(value, (set, frozenset)) and len(reduced[1]) > 1:
             self.extended.setdefault(self._name, kind.__name__)
         yield from reduced_fields(value, emptied)

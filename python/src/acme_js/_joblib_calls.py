@@ -11,6 +11,7 @@ import inspect
 import re
 import sys
 import types
+import uuid
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -35,6 +36,8 @@ def map_of(items: Sequence[Item], nested: tuple[Any, int | None]) -> tuple[Any, 
     common = functions[0] if all(_is_same(one, functions[0]) for one in functions) else None
     positional = _positional_names(common, items)
     contexts: dict[tuple[int, ...], Any] = {}
+    # It marks the calls that run out of memory: see `_unfinished_fits.py`.
+    attempt = uuid.uuid4().hex
     rows = []
     for function, (outer, args, keywords) in zip(functions, items, strict=True):
         row = {calls.FUNCTION: function} if common is None else {}
@@ -43,7 +46,7 @@ def map_of(items: Sequence[Item], nested: tuple[Any, int | None]) -> tuple[Any, 
             row[calls.BOOKKEEPING] = _take_bookkeeping(row, calls.CALLBACKS)
         # The wrapper's settings count as code anyway, and its warning filters depend on imports.
         state = {k: vars(outer)[k] for k in _WRAPPED if function is not outer and k in vars(outer)}
-        context = (None if function is outer else (type(outer), state)), nested
+        context = (None if function is outer else (type(outer), state)), nested, attempt
         key = (function is outer, *map(id, state.values()))
         rows.append({**row, calls.CONTEXT: contexts.setdefault(key, context)})
     names = list({name: None for row in rows for name in row})

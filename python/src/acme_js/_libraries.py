@@ -380,6 +380,8 @@ _RULES = {
     "xarray.Variable": Rule(_xarray_variable, ("xarray.IndexVariable",)),
     "xarray.CachingFileManager": Rule(_xarray_file),
     "xarray.SerializableLock": Rule(lambda _: {}),
+    # It only moves a progress bar, through a memmap that calls do not get: see `_reducers.py`.
+    "mne._PBSubsetUpdater": Rule(lambda _: {}),
     # This rule reads a subclass's own `__getstate__`, and only gives names to the entries.
     "pydantic.BaseModel": Rule(_pydantic_model, covers=_is_pickled_by_state),
     "torch.Tensor": Rule(_torch_tensor, ("torch.Parameter",)),

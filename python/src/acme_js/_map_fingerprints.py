@@ -9,10 +9,11 @@ from typing import Any, NamedTuple
 
 import numpy
 
-from acme_js import _bytecode
+from acme_js import _bytecode, _estimators
 from acme_js._arguments import Calls
 from acme_js._fingerprint import Fingerprint, Fingerprints, joined
 from acme_js._programs import program
+from acme_js._reach import Reach
 
 #: Longer strings are pickled instead of being written as literals.
 LITERAL_CHARS = 200
@@ -93,6 +94,22 @@ class MapFingerprints:
             for at in range(len(column.values)):
                 others = [] if column.is_shared else [x[min(at, len(x) - 1)] for x in counted]
                 self.references[name].append(f"#{joined([name, *others])}")
+
+
+def fingerprint_map(definition: MapDefinition) -> MapFingerprints:
+    """Fingerprints a map by today's rules."""
+    # Other maps may well compare the speed of estimators.
+    if type(definition.function) is not program("joblib_call").JoblibCall:
+        return MapFingerprints(definition, Fingerprints())
+    found = Fingerprints(ignored_effort=_estimators.EFFORT)
+    whole = MapFingerprints(definition, found)
+    if not found.dropped_effort:
+        return whole
+    reach = Reach(found.users_modules, [*found.definitions.values(), *found.imported.values()])
+    read = _estimators.effort_read_by(reach.functions)
+    if read.isdisjoint(found.dropped_effort):
+        return whole
+    return MapFingerprints(definition, Fingerprints(ignored_effort=_estimators.EFFORT - read))
 
 
 def _literal(value: Any) -> str | None:

@@ -2,8 +2,8 @@
 
 - Code and inputs that match by that release's rules keep their results. Format 1 is that of 0.3.0.
   Format 2, of 0.4.0, is today's with fewer caches left out.
-- Up to 0.5.0, an OmegaConf config counted by its pickle, also in today's format, and maps did not
-  advance random generators.
+- Up to 0.5.0, an OmegaConf config counted by its pickle, also in today's format, maps did not
+  advance random generators, and the times and ``n_jobs`` of estimators always counted.
 - An object whose state that release compared only in part matches nothing, since the results may
   already be stale.
 - While the code is unchanged, calls go on without the settings that the release did not send, so
@@ -52,7 +52,7 @@ def migrate(
         return None
     unresolved = now
     states = [] if "streams" in stored else states
-    if now.found.has_resolved_configs or states:
+    if now.found.has_resolved_configs or now.found.dropped_effort or states:
         with with_states(states):
             unresolved = MapFingerprints(now.definition, Fingerprints(resolves_configs=False))
     if (began := _format_of_results(stored)) == FORMAT:

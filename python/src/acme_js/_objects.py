@@ -8,10 +8,9 @@ from typing import Any
 
 from acme_js._archive import Archive
 from acme_js._arguments import Calls
-from acme_js._fingerprint import Fingerprints
 from acme_js._generators import Children, SharedGenerators, key_of_call
 from acme_js._labels import describe_arguments
-from acme_js._map_fingerprints import MapDefinition, MapFingerprints
+from acme_js._map_fingerprints import MapDefinition, fingerprint_map
 from acme_js._migration import FORMAT, migrate
 from acme_js._programs import generators
 from acme_js._surroundings import Surroundings
@@ -26,8 +25,8 @@ class PickledMap:
     def __init__(
         self, function: Callable[..., Any], name: str, calls: Calls, initializer: tuple[Any, Any]
     ) -> None:
-        self.found = found = Fingerprints()
-        self._map = MapFingerprints(MapDefinition(function, name, calls, initializer), found)
+        self._map = fingerprint_map(MapDefinition(function, name, calls, initializer))
+        self.found = found = self._map.found
         #: None if calls get plain copies of generators, as joblib's do.
         self.generators: SharedGenerators | None = None
         #: The warnings to show before the first call.

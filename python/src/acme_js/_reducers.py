@@ -27,6 +27,10 @@ def reduce(value: Any) -> Any:
         return pickler.with_steps(object.__new__, (type(value),), steps)
     if "numpy.vectorize" in names:
         return object.__new__, (type(value),), {**vars(value), "_ufunc": {}}
+    if names[0] == "mne._PBSubsetUpdater":
+        # The call ticks off its steps in an array of its own, since the bar's file is out of reach.
+        ticks = Call(sys.modules["numpy"].zeros, getattr(value.mmap, "shape", 0), bool)
+        return object.__new__, (type(value),), {**vars(value), "mmap": ticks}
     if "torch.Tensor" in names and value.is_leaf and value.grad is not None:
         gradient = Call(setattr, value, "grad", value.grad)
         return pickler.with_steps(*value.__reduce_ex__(5), [gradient])

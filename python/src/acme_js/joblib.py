@@ -24,7 +24,7 @@ from typing import Any
 import joblib
 from joblib.parallel import ParallelBackendBase, get_active_backend
 
-from acme_js import _clusters, _pool
+from acme_js import _clusters, _pool, _unfinished_fits
 from acme_js._display import Display, SeriesDisplay
 from acme_js._errors import AcmeError, MapError, warn
 from acme_js._joblib_calls import Item, map_of, unseeded_objects
@@ -178,9 +178,9 @@ class AcmeBackend(ParallelBackendBase):
             options["output_dir"] = os.path.join(self._folder, str(number))
         try:
             pmap.compute(write_worker_results=bool(self._folder), **options)
+            return _unfinished_fits.values_of(pmap, options)
         except AcmeError as error:
             raise _for_joblib(error, parallel)  # noqa: B904
-        return list(pmap.results)
 
     def _defaults(self, parallel: Any) -> dict[str, Any]:
         defaults = {"verbose": False, "reuse_processes": True, "on_error": "fail-fast"}
@@ -199,7 +199,7 @@ class _BlockMap(ParallelMap):
 
     def __init__(self, display: SeriesDisplay, /, *args: Any, **keywords: Any) -> None:
         super().__init__(*args, **keywords)
-        self._display = display
+        self._display = display.for_map(self._name)
 
     def _submit(self, op: str, calls: Any, given: Any, options: Any, on_value: Any = None) -> Any:
         return super()._submit(op, calls, given, {**options, "keepsJobs": True}, on_value)
@@ -218,7 +218,7 @@ class _BlockMap(ParallelMap):
         return "running the same block again"
 
     def _new_display(self, shows_progress: bool) -> Display:
-        return self._display.for_map(self._name)
+        return self._display
 
 
 class _RemoteTraceback(Exception):

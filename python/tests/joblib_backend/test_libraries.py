@@ -4,6 +4,7 @@ With JOBS=1 in the environment, the calls run in SLURM jobs.
 """
 
 import os
+import resource
 import signal
 import subprocess
 import sys
@@ -14,12 +15,14 @@ import joblib
 import numpy as np
 import pytest
 from sklearn.datasets import make_classification
+from sklearn.decomposition import LatentDirichletAllocation
 from sklearn.ensemble import BaggingClassifier, RandomForestClassifier
 from sklearn.linear_model import LogisticRegression
 from sklearn.model_selection import (
     GridSearchCV,
     KFold,
     RandomizedSearchCV,
+    cross_val_score,
     permutation_test_score,
 )
 from sklearn.svm import SVC
@@ -74,12 +77,37 @@ def morlet():
     return tfr_array_morlet(X.reshape(4, 5, 200), 100, [10, 20], n_cycles=2, n_jobs=2)
 
 
+def clusters():
+    from mne.stats import permutation_cluster_1samp_test
+
+    data = X.reshape(20, 10, 20) + 0.3
+    return permutation_cluster_1samp_test(data, n_permutations=40, seed=0, n_jobs=2)[3]
+
+
+def decoding():
+    from mne.decoding import GeneralizingEstimator, SlidingEstimator
+
+    data = X.reshape(200, 5, 4)
+    kinds = SlidingEstimator, GeneralizingEstimator
+    fitted = [kind(LogisticRegression(), n_jobs=2).fit(data, y) for kind in kinds]
+    outputs = [x for one in fitted for x in (one.score(data, y), one.predict(data))]
+    return np.concatenate(outputs, axis=None)
+
+
+def nested():
+    fitted = GridSearchCV(SVC(), {"C": [1, 10]}, cv=2, n_jobs=2).fit(X, y)
+    return cross_val_score(fitted, X, y, cv=2, n_jobs=2)
+
+
 def times_of_results():
     results = (one for one in os.scandir("out/0") if one.is_dir() and one.name != ".acme")
     return {one.name: one.stat().st_mtime_ns for folder in results for one in os.scandir(folder)}
 
 
-@pytest.mark.parametrize("work", [search, permutations, forest, bagging, permuted_ols, morlet])
+@pytest.mark.parametrize(
+    "work",
+    [search, nested, permutations, forest, bagging, permuted_ols, morlet, clusters, decoding],
+)
 def test_values_are_those_of_the_sequential_backend_and_a_repeat_computes_nothing(work):
     with joblib.parallel_config(backend="sequential"):
         expected = work()
@@ -102,6 +130,86 @@ def test_a_wider_grid_computes_only_the_new_fits():
     after = times_of_results()
     assert (len(before), len(after)) == (10, 15)
     assert before.items() < after.items()
+
+
+class OwnForest(RandomForestClassifier):
+    pass
+
+
+def small_forest(n_jobs):
+    return RandomForestClassifier(3, random_state=0, n_jobs=n_jobs)
+
+
+@pytest.mark.parametrize(
+    ("model", "scoring", "counts"),
+    [
+        (small_forest, None, False),
+        (lambda n: GridSearchCV(small_forest(n), {"max_depth": [2]}, n_jobs=n), None, False),
+        (small_forest, lambda model, *_: model.n_jobs, True),
+        (lambda n: OwnForest(3, random_state=0, n_jobs=n), None, True),
+        (lambda n: LatentDirichletAllocation(2, max_iter=1, random_state=0, n_jobs=n), None, True),
+    ],
+)
+def test_n_jobs_counts_only_where_it_may_change_a_result(model, scoring, counts):
+    def scores(n_jobs):
+        with block():
+            return cross_val_score(model(n_jobs), abs(X), y, cv=2, scoring=scoring, n_jobs=2)
+
+    first, before = scores(1), times_of_results()
+    if counts:
+        with pytest.raises(acme_js.AcmeError, match="n_jobs changed"):
+            scores(2)
+    else:
+        np.testing.assert_array_equal(scores(2), first)
+    assert times_of_results() == before
+
+
+HUNGRY = """
+import sys, joblib, numpy as np, acme_js.joblib
+from sklearn.datasets import load_iris
+from sklearn.model_selection import GridSearchCV
+from sklearn.pipeline import Pipeline
+from sklearn.svm import SVC
+
+class Hungry(SVC):
+    def fit(self, X, y):
+        np.empty(3 * 10**9 * (self.C == 1), "u1")
+        return super().fit(X, y)
+
+    def predict(self, X):
+        np.empty(3 * 10**9 * (self.C == 2), "u1")
+        return super().predict(X)
+
+# A search in a call hides its failures from the call's result.
+inner = GridSearchCV(Hungry(), {"C": [0.01, 1]}, cv=2)
+grid = [{"model": [Hungry(C=one) for one in map(float, sys.argv[1:])] + [inner]}]
+search = GridSearchCV(Pipeline([("model", SVC())]), grid, cv=2, n_jobs=2, refit=False)
+with joblib.parallel_config(backend="acme", output_dir="out", local=True, update=True):
+    print(search.fit(*load_iris(return_X_y=True)).cv_results_["mean_test_score"].round(2).tolist())
+"""
+
+
+@pytest.mark.skipif(IN_JOBS, reason="it limits the memory of this machine's processes")
+def test_fits_that_lacked_memory_are_made_again():
+    def script(limit, *values):
+        ended = subprocess.run(
+            [sys.executable, "-c", HUNGRY, *values],
+            preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_DATA, (limit, limit)),
+            capture_output=True,
+            text=True,
+        )
+        assert ended.returncode == 0, ended.stderr
+        return ended.stdout.strip(), ended.stderr
+
+    scores, messages = script(25 * 10**8, "0.01", "1", "2")
+    assert scores == "[0.9, nan, nan, 0.9]"
+    assert "memory ran out in 6 of 8 calls" in messages
+    # In another order, so that the positions of the calls differ from their numbers.
+    scores, messages = script(resource.RLIM_INFINITY, "2", "1", "0.01")
+    assert scores == "[0.96, 0.94, 0.9, 0.94]"
+    assert "8/8 done" in messages
+    assert "2 kept from before" in messages
+    assert "memory ran out" not in messages
 
 
 def test_a_search_with_callbacks_calls_them_and_resumes():
