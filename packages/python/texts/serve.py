@@ -43,6 +43,7 @@ from . import (
 )
 from .ending import TERMINATED, Ending
 from .import_time import ImportTime
+from .printing import Printing
 from .spare import Spare
 from .streams import Streams
 from .warned import Warned
@@ -369,6 +370,7 @@ def _plain_arguments(error: BaseException) -> Iterator[Any]:
 def _output_flusher() -> Callable[[], None]:
     """Returns a function that flushes Python's and C's buffers into the current call's log."""
     flushes: list[Callable[[], Any]] = [lambda: sys.stdout.flush(), lambda: sys.stderr.flush()]
+    flushes.append(Printing().end_call)
     with contextlib.suppress(ImportError, OSError, AttributeError):
         import ctypes
 
