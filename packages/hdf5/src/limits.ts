@@ -50,7 +50,7 @@ export const FLUSH_AHEAD_BYTES = 2 ** 24;
  * A batch starts to flush a file of this size as soon as it is written, so that the disk works during the
  * next call. For smaller files the cost is in the number of flushes, so they are flushed together.
  */
-export const EAGER_FLUSH_MIN_BYTES = 2 ** 18;
+export const EAGER_FLUSH_MIN_BYTES = 2 ** 21;
 
 /** The usual block size of XFS and Btrfs. Two files can share data that has the same offset within a block. */
 export const SHARED_BLOCK_BYTES = 4096;

@@ -14,6 +14,9 @@ type CopyFileRange = (
   ]
 ) => void;
 
+/** Less than a block is copied sooner than another thread is woken. */
+const threadMinBytes = 4096;
+
 /** Undefined until first use, and null if unavailable. */
 let copyFileRange: CopyFileRange | null | undefined;
 
@@ -49,8 +52,12 @@ function load(): CopyFileRange | null {
     const copy = koffi
       .load(null)
       .func("intptr_t copy_file_range(int, int64_t *, int, int64_t *, size_t, unsigned int)");
-    // Run in the thread pool, because the call blocks on disk I/O.
-    return (...args) => copy.async(...args);
+    return (from, fromAt, to, toAt, bytes, flags, done) => {
+      // Run in the thread pool, because the call blocks on disk I/O.
+      if (bytes >= threadMinBytes) return copy.async(from, fromAt, to, toAt, bytes, flags, done);
+      copy(from, fromAt, to, toAt, bytes, flags);
+      done();
+    };
   } catch {
     // koffi is optional, and the function needs glibc 2.27 or later.
     return null;
