@@ -17,6 +17,7 @@ type Comparison = readonly [
 
 const languages = ["JavaScript", "Python"];
 const fromShell = "from the shell (s)";
+const cpu = "CPU time (s)";
 const acme: Peer = ["ACME", "dask", "returned (s)"];
 const acmeOnDisk: Peer = ["ACME, until on disk", "dask", "on disk (s)"];
 const floor: Peer = ["two synced copies", "floor", "on disk (s)"];
@@ -68,10 +69,11 @@ const everyday: readonly Comparison[] = [
     ["ACME", "dask", fromShell],
     2.5,
   ],
-  ["Python, 400 × 557 kB on a running cluster", small.workload, "Python (s)", acme, 1],
-  ["the same in JavaScript", small.workload, "JavaScript (s)", acme, 1.3],
+  ["Python, 400 × 557 kB on a running cluster", small.workload, "Python (s)", acme, 1.5],
+  ["the same in JavaScript", small.workload, "JavaScript (s)", acme, 1.5],
   ...inBothLanguages(small, "", acmeOnDisk),
   ...inBothLanguages(small, "", floor),
+  ["Python, a call prints 1 GB (CPU time)", "printing", cpu, ["into a file", "floor", cpu], 1 / 2],
 ];
 
 function rowsOf(sections: Sections, comparisons: readonly Comparison[]): string[][] {

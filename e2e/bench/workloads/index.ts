@@ -12,6 +12,7 @@ import { notebook } from "./notebook.js";
 import { observing } from "./observing.js";
 import { pages } from "./pages.js";
 import { parallelMap } from "./parallel-map.js";
+import { printing } from "./printing.js";
 import { programs } from "./programs.js";
 import { pythonOverheads, pythonPrograms } from "./python.js";
 import { quality } from "./quality.js";
@@ -30,7 +31,7 @@ const byTopic: Readonly<Record<string, readonly Workload[]>> = {
   "python-programs": pythonPrograms,
   "user-code": [userCode],
   requests: [requests],
-  everyday: [...smallMaps, ...smallResults],
+  everyday: [...smallMaps, ...smallResults, printing],
   storage: [largeResults],
   notebook,
   joblib: [gridSearch],
