@@ -6,12 +6,16 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from . import exceptions
+from .scored_failures import ScoredFailures
 
 #: The columns that are not arguments. No parameter can have such a name.
 FUNCTION, CALLBACKS, ORDER = "(function)", "(callbacks)", "(order of keywords)"
-#: These two do not identify a call. The first has the wrapper of scikit-learn and the backend for
-#: nested calls, and the second the arguments that only say how far a search has come.
+#: These two do not identify a call. The first has the wrapper of scikit-learn, the backend for
+#: nested calls and the attempt, and the second the arguments that say how far a search has come.
 CONTEXT, BOOKKEEPING = "(context)", "(bookkeeping)"
+#: The result of a call whose lack of memory scikit-learn has hidden has these two keys, for the
+#: attempt and for what the call has returned.
+OUT_OF_MEMORY, VALUE = "(out of memory)", "(value)"
 
 
 class Absent:
@@ -33,7 +37,8 @@ class JoblibCall:
 
         given = {name: one for name, one in row.items() if one is not Absent}
         function = given.pop(FUNCTION, self.function)
-        wrapper, (backend, n_jobs) = given.pop(CONTEXT)
+        # A call that 0.5.0 has stored has no attempt.
+        wrapper, (backend, n_jobs), *attempt = given.pop(CONTEXT)
         # The callbacks are only there to be compared. The call has them in its bookkeeping.
         given.pop(CALLBACKS, None)
         given.update(given.pop(BOOKKEEPING, {}))
@@ -43,5 +48,7 @@ class JoblibCall:
             kind, state = wrapper
             function = kind(function)
             vars(function).update(state)
-        with exceptions.sending(), joblib.parallel_config(backend=backend, n_jobs=n_jobs):
-            return function(*args, **given)
+        nested = joblib.parallel_config(backend=backend, n_jobs=n_jobs)
+        with exceptions.sending(), nested, ScoredFailures() as seen:
+            value = function(*args, **given)
+        return {OUT_OF_MEMORY: "".join(attempt), VALUE: value} if seen.has_lacked_memory else value
