@@ -88,7 +88,11 @@ itInSoak("process reuse changes no result in 200 random steps", { timeout: 1_800
 );
 
 it("works as a joblib backend", { timeout: 300_000 }, (context) =>
-  expectFrontTests(pythonFor(context), "test_joblib"),
+  expectFrontTests(pythonFor(context), "test_joblib", "test_joblib_inputs"),
+);
+
+itInSoak("finds the stored calls of a joblib block, and streams", { timeout: 600_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_joblib_steps"),
 );
 
 it("finds the modules that a notebook's function imports", { timeout: 300_000 }, (context) =>

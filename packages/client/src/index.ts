@@ -130,6 +130,7 @@ export {
   submitAfterRun,
 } from "./parallel-map/control/submission-outcome.js";
 export {
+  arrangeStep,
   type CallArguments,
   type CallDone,
   type CallFailed,

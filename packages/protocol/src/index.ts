@@ -148,6 +148,8 @@ export type {
   UploadedFile,
 } from "./python-side.js";
 export type {
+  Arrangement,
+  ArrangeRequest,
   MappedArgument,
   PickledFunction,
   PickledMap,

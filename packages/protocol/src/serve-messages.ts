@@ -120,6 +120,28 @@ export interface PlaceRequest {
   readonly isTemporary?: boolean | undefined;
 }
 
+/** Asks to put the stored run that a step of a joblib block continues into the step's folder. */
+export interface ArrangeRequest {
+  /** The absolute path of the block's folder. The step's folder in it is named by its number. */
+  readonly block: string;
+  readonly number: number;
+  readonly map: PickledMap;
+  readonly update: boolean;
+  /** Whether the block has the option `seed`. */
+  readonly keepsSeed: boolean;
+  /** From the answer for the step before. */
+  readonly displaced: readonly string[];
+}
+
+export interface Arrangement {
+  /** The folders that the block has set aside or updated so far. */
+  readonly displaced: readonly string[];
+  /** Whether the step's folder has another run than before. */
+  readonly hasMoved: boolean;
+  /** Whether the map may change the run's list of calls without `update`. */
+  readonly takesOtherInputs: boolean;
+}
+
 type Options = Readonly<Record<string, unknown>>;
 
 interface RunTarget {
@@ -141,6 +163,7 @@ export type ServeRequest = {
   readonly argv?: readonly string[] | undefined;
 } & (
   | ({ readonly op: "place" } & PlaceRequest)
+  | ({ readonly op: "arrange" } & ArrangeRequest)
   | ({ readonly op: "stored" } & StoredRequest)
   | ({ readonly op: "variables" } & VariablesRequest)
   | {
@@ -181,6 +204,8 @@ export type ServeEvent =
       readonly resumed?: number | undefined;
       /** The longest time that a call has waited for the imports of large packages. */
       readonly importMs?: number | undefined;
+      /** With the option `listsFinished`, the positions whose results were stored since the last event. */
+      readonly finished?: readonly number[] | undefined;
       readonly firstFailure?: string | undefined;
       readonly dashboard?: string | undefined;
       /** How to reach the dashboard, or what a detached run waits for. */

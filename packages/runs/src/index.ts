@@ -146,6 +146,7 @@ export {
   rulesAsBegun,
 } from "./records/migration.js";
 export { mergeObservations, readObservations } from "./records/observed-journal.js";
+export { isTokenName } from "./records/owner-files.js";
 export {
   isSameProject,
   type Move,
@@ -181,6 +182,7 @@ export type { CodeVersion, RunFile, RunWarning, StoredRun } from "./records/run-
 export {
   assertUnowned,
   FolderWatch,
+  isAbandoned,
   isOwned,
   type Ownership,
   OwnerToken,

@@ -51,6 +51,8 @@ class Archive:
         self.stand_ins: dict[int, Any] = {}
         #: The ids of the objects that every call has: variables and shared arguments.
         self.shared_ids = set(found.code.marks)
+        #: Folders of other runs, by the name of a large buffer that each has.
+        self.elsewhere: dict[str, str] = {}
         self._folder = folder
         self._syncs = syncs
         self._files = {f"{uuid.uuid4().hex}.zip": None}
@@ -166,7 +168,12 @@ class Archive:
         is_known = is_array and not owner.dtype.names
         name = f"{self.found.of_buffer(owner if is_known else buffer, memory)}.bin"
         if memory.nbytes >= MAPPED_BYTES:
-            if not os.path.exists(os.path.join(self._folder, name)):
+            path = os.path.join(self._folder, name)
+            if name in self.elsewhere:
+                # The file system may have no hard links, and the other run may be gone.
+                with contextlib.suppress(OSError):
+                    os.link(os.path.join(self.elsewhere[name], name), path)
+            if not os.path.exists(path):
                 with self._publishing(name) as file:
                     file.write(memory)
             self._files[name] = None

@@ -149,6 +149,7 @@ class Connection:
                     pieces.clear()
 
     def _read(self, display: Display) -> list[Event]:
+        display.poll()
         with selectors.DefaultSelector() as selector:
             selector.register(self._answers, selectors.EVENT_READ)
             data = self._answers.read(READ_BYTES) if selector.select(POLL_SECONDS) else None

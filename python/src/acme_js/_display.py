@@ -7,6 +7,7 @@ import html
 import json
 import re
 import sys
+import threading
 import time
 from typing import Any
 
@@ -82,6 +83,9 @@ class Display:
     def __exit__(self, *_: object) -> None:
         self._has_ended = True
         self._draw()
+
+    def poll(self) -> None:
+        """Is called while a request waits, also without events. An exception cancels it."""
 
     def log(self, text: str) -> None:
         if not self._in_notebook:
@@ -169,32 +173,31 @@ class Display:
 
 
 class SeriesDisplay(Display):
-    """One display for several maps in turn, which adds up their calls and repeats no message."""
+    """One display for several maps, which adds up their calls and repeats no message."""
 
     def __init__(self, shows_progress: bool) -> None:
         super().__init__("", shows_progress)
-        self._earlier = dict.fromkeys(("total", "done", "failed", "resumed"), 0)
+        self._totals = dict.fromkeys(("total", "done", "failed", "resumed"), 0)
         self._shown: collections.deque[str] = collections.deque(maxlen=MESSAGES_SHOWN)
-
-    def for_map(self, name: str) -> SeriesDisplay:
-        self._name = name
-        self._earlier = {key: self.progress.get(key, 0) for key in self._earlier}
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        """Does nothing, since another map may follow."""
+        self._lock = threading.Lock()
 
     def end(self) -> None:
-        super().__exit__()
+        self.__exit__()
 
     def log(self, text: str) -> None:
-        for line in text.splitlines(keepends=True):
-            if line not in self._shown:
-                self._shown.append(line)
-                super().log(line)
+        with self._lock:
+            for line in text.splitlines(keepends=True):
+                if line not in self._shown:
+                    self._shown.append(line)
+                    super().log(line)
 
-    def update(self, progress: dict[str, Any]) -> None:
-        super().update({**progress, **{k: n + progress[k] for k, n in self._earlier.items()}})
+    def advance(self, name: str, before: dict[str, Any], now: dict[str, Any]) -> None:
+        """Takes the last two progress events of one of the maps."""
+        with self._lock:
+            self._name = name
+            for key in self._totals:
+                self._totals[key] += now[key] - before.get(key, 0)
+            self.update({**now, **self._totals})
 
     def _is_final(self) -> bool:
         return self._has_ended
@@ -202,3 +205,18 @@ class SeriesDisplay(Display):
     def _counts(self) -> str:
         kept = self.progress["resumed"]
         return super()._counts() + f", {kept} kept from before" * (kept > 0)
+
+
+class PartDisplay(Display):
+    """Passes the progress and messages of one map on to a series."""
+
+    def __init__(self, name: str, series: SeriesDisplay) -> None:
+        super().__init__(name, shows_progress=False)
+        self._series = series
+
+    def log(self, text: str) -> None:
+        self._series.log(text)
+
+    def update(self, progress: dict[str, Any]) -> None:
+        before, self.progress = self.progress, progress
+        self._series.advance(self._name, before, progress)

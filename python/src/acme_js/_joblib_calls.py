@@ -11,7 +11,7 @@ import inspect
 import re
 import sys
 import types
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from acme_js._arguments import Column, Columns, parameters_of
@@ -28,8 +28,16 @@ _CONTEXTS = ("callback_ctx", "caller")
 _WRAPPED = ("config", "warning_filters")
 
 
-def map_of(items: Sequence[Item], nested: tuple[Any, int | None]) -> tuple[Any, Columns]:
-    """``nested`` has the backend and the ``n_jobs`` for a ``Parallel`` inside a call."""
+def map_of(
+    items: Sequence[Item],
+    nested: tuple[Any, int | None],
+    is_stored: Callable[[str], bool] = lambda _: False,
+) -> tuple[Any, Columns]:
+    """``nested`` has the backend and the ``n_jobs`` for a ``Parallel`` inside a call.
+
+    Calls of several functions may come in another order each time, so their map keeps a name
+    that ``is_stored``.
+    """
     calls = program("joblib_call")
     functions = [one.function if _is_wrapper(one) else one for one, _, _ in items]
     common = functions[0] if all(_is_same(one, functions[0]) for one in functions) else None
@@ -60,7 +68,9 @@ def map_of(items: Sequence[Item], nested: tuple[Any, int | None]) -> tuple[Any, 
         is_shared = name != calls.BOOKKEEPING and all(one is values[0] for one in values)
         is_counted = name not in (calls.CONTEXT, calls.BOOKKEEPING)
         columns.append(Column(values[:1] if is_shared else values, is_shared, [], is_counted))
-    return calls.JoblibCall(_name_of(functions[0]), common, positional), Columns(columns, names)
+    titles = list(dict.fromkeys(map(_name_of, functions if common is None else [common])))
+    title = next(filter(is_stored, titles), titles[0]) if len(titles) > 1 else titles[0]
+    return calls.JoblibCall(title, common, positional), Columns(columns, names)
 
 
 def unseeded_objects() -> Iterator[str]:
@@ -78,6 +88,11 @@ def unseeded_objects() -> Iterator[str]:
             if owner is None and any(one is default for one in variables.values()):
                 yield frame.f_code.co_name
         frame = frame.f_back
+
+
+def is_context(function: Any, keyword: str) -> bool:
+    """Whether an argument only serves scikit-learn to call its callbacks."""
+    return keyword in _CONTEXTS and (_is_wrapper(function) or _is_sklearn(function))
 
 
 def _sees_order(function: Any) -> bool:

@@ -32,6 +32,8 @@ class PickledMap:
         self.generators: SharedGenerators | None = None
         #: The warnings to show before the first call.
         self.warnings: list[str] = []
+        #: Folders of other runs, by the name of a large buffer that each has. Writing adds to it.
+        self.elsewhere: dict[str, str] = {}
         self.surroundings = Surroundings(found, function, initializer[0])
         self.warnings += [
             f"{name} uses the variable {variable} ({size / 1e6:.0f} MB), which is stored with the "
@@ -104,7 +106,9 @@ class PickledMap:
         function, _, calls, initializer = self._map.definition
         shared = [*self.generators.split, *self.generators.watched] if self.generators else []
         archive = Archive(self.found, folder, syncs, self.surroundings)
+        archive.elsewhere = self.elsewhere
         files = archive.write((function, initializer), calls, self._map.references, shared)
+        self.elsewhere.update(dict.fromkeys(files[1:], folder))
         self._pickled.update(folder=folder, files=files)
 
 

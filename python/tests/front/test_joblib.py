@@ -75,9 +75,7 @@ class Contract(InFolder):
                 Parallel(-1)([delayed(fail)(np.arange(2))])
             self.assertEqual(raised.exception.args[0].tolist(), [0, 1])
             self.assertIn("raise OwnError(x)", str(raised.exception.__cause__))
-            with self.assertRaisesRegex(ValueError, "return_as='generator'.*use return_as"):
-                Parallel(-1, return_as="generator")([delayed(abs)(1)])
-            with mock.patch.object(acme_js.joblib, "CALLS_MAX", 10):
+            with mock.patch.object(acme_js._joblib_stored, "CALLS_MAX", 10):
                 with self.assertRaisesRegex(ValueError, "at most 10 calls"):
                     Parallel(-1)(map(delayed(abs), itertools.count()))
             with self.assertRaises(ZeroDivisionError):

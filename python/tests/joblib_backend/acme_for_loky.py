@@ -10,7 +10,7 @@ os.environ["SLURM_CONF"] = os.devnull
 
 #: Why tests do not apply, and their names without `test_`.
 NOT_APPLICABLE = {
-    "generators are refused": """
+    "without output_dir, a generator yields only when all calls have ended": """
         parallel_timeout_fail_with_generator parallel_unordered_generator_returns_fastest_first
         deadlock_with_generator multiple_generator_call multiple_generator_call_managed
         multiple_generator_call_separated multiple_generator_call_separated_gc

@@ -26,7 +26,7 @@ type AnyMap = ParallelMap<readonly unknown[], unknown>;
 const serveOptions = { advice: "python", interactive: false, handleSignals: false } as const;
 
 export async function startMap(
-  { op, map, options: requestOptions }: Extract<ServeRequest, { map: PickledMap }>,
+  { op, map, options: requestOptions }: Extract<ServeRequest, { map: PickledMap; options: object }>,
   answers: AnswerWriter,
   signal: AbortSignal,
 ): Promise<unknown> {
@@ -90,20 +90,27 @@ function toPositionalPatterns(
 }
 
 /** Runs a map and returns what `compute()` would. In-memory results are sent as events instead. */
-async function compute(pmap: AnyMap, options: ComputeMapOptions, answers: AnswerWriter) {
+async function compute(
+  pmap: AnyMap,
+  { listsFinished, ...options }: ComputeMapOptions & { readonly listsFinished?: boolean },
+  answers: AnswerWriter,
+) {
+  const finished: number[] | undefined = listsFinished ? [] : undefined;
   const run: MapRun<unknown, Output> = pmap.run({
     ...options,
     // Send the final counts at once, so that they are shown above the closing messages.
     onProgress: ({ done, total }) => void (done === total && sendProgress()),
   });
   const hasStarted = () => run.dashboard !== undefined || run.report.done > 0;
-  const sendProgress = () => hasStarted() && answers.send(toProgressEvent(run));
+  const sendProgress = () =>
+    hasStarted() && answers.send(toProgressEvent(run, finished?.splice(0)));
   const timer = setInterval(sendProgress, commandLimits.servedProgressMs);
   const paths = new Array<string | null>(Number.isFinite(pmap.nInputs) ? pmap.nInputs : 0).fill(
     null,
   );
   try {
     for await (const call of run) {
+      if (call.status === "done") finished?.push(call.index);
       if ("path" in call) paths[call.index] = call.path as string;
       if (!("value" in call)) continue;
       await answers.sendValue(call.value as Uint8Array, { position: call.index, isTrusted: true });
@@ -116,7 +123,10 @@ async function compute(pmap: AnyMap, options: ComputeMapOptions, answers: Answer
   return { computed: options.output === "memory" ? null : await run.buildResult(paths), container };
 }
 
-function toProgressEvent({ report, dashboard }: MapRun<unknown, Output>): ServeEvent {
+function toProgressEvent(
+  { report, dashboard }: MapRun<unknown, Output>,
+  finished?: number[],
+): ServeEvent {
   const { total, done, failed, resumed, failures, importMs } = report;
   const [firstFailure] = failures;
   const text =
@@ -129,6 +139,7 @@ function toProgressEvent({ report, dashboard }: MapRun<unknown, Output>): ServeE
     failed,
     resumed,
     importMs,
+    finished,
     firstFailure: text && shortenEnd(text, commandLimits.errorChars),
     dashboard: dashboard?.link,
     note: (dashboard && getTunnelHint(dashboard)) ?? undefined,

@@ -3,6 +3,7 @@
 
 import { createInterface } from "node:readline";
 import {
+  arrangeStep,
   currentClient,
   endKeptJobs,
   keepWorkersWarm,
@@ -103,6 +104,8 @@ class Session {
         await this.release();
         this.#objectsFolder = await makeObjectsFolder(request);
         return this.#objectsFolder;
+      case "arrange":
+        return arrangeStep(request);
       case "stored":
         return storedFunctionIn(request);
       case "variables":

@@ -17,10 +17,10 @@
 // finds B alive, and throws `RunInUseError`. When A wakes up, `check` returns `taken`, and A stops writing.
 
 import { randomUUID } from "node:crypto";
-import { closeSync, openSync, readFileSync, readlinkSync, writeSync } from "node:fs";
+import { closeSync, openSync, readFileSync, readlinkSync, renameSync, writeSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Hdf5Error, publishBytes } from "@acme/hdf5";
 import { processExists, processStat } from "@acme/runtime";
@@ -40,7 +40,7 @@ import { orElse } from "@acme/runtime/values";
 import { RunFolderLostError, RunInUseError } from "../errors.js";
 import { publishRecord } from "../files/frame-files.js";
 import { recordLimits } from "../limits.js";
-import { listTokenNumbers, type Token, tokenPath } from "./owner-files.js";
+import { listTokenNumbers, readHeartbeat, type Token, tokenPath } from "./owner-files.js";
 import { isLink } from "./run-trust.js";
 
 /** What a process knows when it claims a run. */
@@ -54,13 +54,13 @@ export interface ClaimOptions {
 }
 
 /** The part of the token that code working on a run needs. */
-export type Ownership = Omit<OwnerToken, "id">;
+export type Ownership = Omit<OwnerToken, "id" | "moveRun">;
 
 /** This process's ownership of a run. */
 export class OwnerToken {
   /** True if the previous owner was only silent, not known to be dead, and so may still wake up. */
   hasDisplaced = false;
-  readonly #folder: string;
+  #folder: string;
   readonly #number: number;
   readonly #token: Token;
   #heartbeat: NodeJS.Timeout | undefined;
@@ -181,6 +181,13 @@ export class OwnerToken {
     return cleanUpSync(path);
   }
 
+  /** Renames the run folder, and stays its owner. @throws RunFolderLostError */
+  moveRun(from: string, to: string): void {
+    this.refuseUnlessHeld();
+    renameSync(from, to);
+    this.#folder = join(to, relative(from, this.#folder));
+  }
+
   /** Ends the ownership without leaving a token, so that the records folder can be removed. */
   async deleteToken(): Promise<void> {
     await this.abandon();
@@ -276,6 +283,17 @@ export async function ownerOf(
     if (isGone(error)) return undefined;
     throw error;
   }
+}
+
+/** Whether a folder's owner is known to have died, or has been silent for `silentMs` on another host. */
+export async function isAbandoned(folder: string, silentMs: number): Promise<boolean> {
+  const { owner, beat } = await readHeartbeat(folder);
+  const token = statNow(tokenPath(folder, owner));
+  if (token === undefined) return false;
+  const state = await assertOwnerGone(folder, owner, { mayWrite: false }).catch(() => undefined);
+  // A token that cannot be read may be about to be written.
+  if (state === "ended" && beat !== null) return true;
+  return state !== undefined && Date.now() - token.mtimeMs > silentMs;
 }
 
 /**

@@ -1,7 +1,7 @@
 // Takes ownership of a run that nobody is using. The absence of an owner does not show that, because a
 // detached run has none while it is queued or moves from one job to the next.
 
-import { assertUnowned, type Ownership, OwnerToken, type RunPaths } from "@acme/runs";
+import { assertUnowned, OwnerToken, type RunPaths } from "@acme/runs";
 import { RunDetachedError } from "../errors/map-errors.js";
 import { readRecord } from "../status/records.js";
 import { getDetachedStatus, hasEnded } from "../status/status.js";
@@ -16,7 +16,7 @@ import { findSubmission } from "../status/submission.js";
 export async function claimIdleRun(
   paths: RunPaths,
   assertNotLive: (paths: RunPaths) => Promise<void> = assertNotDetached,
-): Promise<Ownership> {
+): Promise<OwnerToken> {
   const checkedId = readRecord(paths, "")?.id;
   await assertNotLive(paths);
   const owner = await OwnerToken.claim(paths.records);

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import {
   ensureRoomForRecords,
   isOwned,
-  type Ownership,
+  type OwnerToken,
   type RunPaths,
   releaseDead,
   releaseUnopened,
@@ -32,7 +32,7 @@ import { endRun, removePrivateFiles, toRunEnd } from "./end-run.js";
  *
  * @throws RunInUseError, RunDetachedError, OtherUsersRunError
  */
-export async function takeOverRun(paths: RunPaths): Promise<Ownership> {
+export async function takeOverRun(paths: RunPaths): Promise<OwnerToken> {
   await mkdir(paths.records, { recursive: true });
   await ensureRoomForRecords(paths);
   const owner = await claimIdleRun(paths, endDeadDetachedRun);

@@ -6,8 +6,11 @@ import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import type { PlaceRequest } from "@acme/protocol";
 import {
+  isAbandoned,
+  isTokenName,
   makeRunFolder,
   type Ownership,
+  OwnerToken,
   type RunPaths,
   recordedName,
   refuseLinks,
@@ -25,6 +28,9 @@ const prefix = ".acme-objects-";
 
 /** A folder that has been empty for this long is not about to be filled by another map. */
 const leftoverAgeMs = 3_600_000;
+
+/** An owner on another host may only be suspended, so its folder stays until it has been silent for two weeks. */
+const silentOwnerMs = 14 * 86_400_000;
 
 /** The runs that were claimed for their pickles and have not been opened yet, by records folder. */
 const reservedOwners = new Map<string, Ownership>();
@@ -49,17 +55,7 @@ export interface ObjectsFolder {
 /** @internal @throws OutputFolderError, RunFolderLinkError, RunInUseError, RunDetachedError */
 export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsFolder> {
   const { outputDir, cleanupThresholdDays, isTemporary } = request;
-  if (isTemporary) {
-    // Avoid /tmp, which workers on other nodes cannot see.
-    const objects = await mkdtemp(resolve(prefix)).catch(() => mkdtemp(join(homedir(), prefix)));
-    await removeEmptyLeftovers(dirname(objects));
-    return {
-      folder: null,
-      name: null,
-      objects,
-      release: async () => void (await cleanUp(objects)),
-    };
-  }
+  if (isTemporary) return makeTemporaryFolder();
   const notes = outputDir ? [] : await removeOldRunFolders(cleanupThresholdDays, "python");
   for (const note of notes) standardError.write(`acme: ${note}\n`);
   const folder = await makeRunFolder(outputDir);
@@ -79,11 +75,39 @@ export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsF
   return { folder, name, objects: paths.objects, release };
 }
 
-/** Removes empty folders of earlier maps. On NFS these remain if a worker still had an array memory-mapped. */
-async function removeEmptyLeftovers(parent: string): Promise<void> {
+async function makeTemporaryFolder(): Promise<ObjectsFolder> {
+  // Avoid /tmp, which workers on other nodes cannot see.
+  const objects = await mkdtemp(resolve(prefix)).catch(() => mkdtemp(join(homedir(), prefix)));
+  const owner = await OwnerToken.claim(objects).catch(async (error: unknown) => {
+    await cleanUp(objects);
+    throw error;
+  });
+  await removeLeftovers(dirname(objects));
+  const release = async () => {
+    await owner.abandon();
+    await removeTemporaryFolder(objects);
+  };
+  return { folder: null, name: null, objects, release };
+}
+
+/** The token goes last, so that a folder whose removal was cut short is still known as abandoned. */
+async function removeTemporaryFolder(folder: string): Promise<void> {
+  for (const name of await namesIn(folder).catch(() => []))
+    if (!isTokenName(name)) await cleanUp(join(folder, name));
+  await cleanUp(folder);
+}
+
+/**
+ * Removes the folders of maps that were killed, and empty ones. On NFS those remain if a worker still had an
+ * array memory-mapped.
+ */
+async function removeLeftovers(parent: string): Promise<void> {
   for (const name of await namesIn(parent).catch(() => [])) {
-    const stats = name.startsWith(prefix) ? tryLstat(join(parent, name)) : undefined;
-    if (stats && Date.now() - stats.mtimeMs > leftoverAgeMs)
-      await cleanUpIfEmpty(join(parent, name));
+    const folder = join(parent, name);
+    const stats = name.startsWith(prefix) ? tryLstat(folder) : undefined;
+    if (!stats?.isDirectory()) continue;
+    if (await isAbandoned(folder, silentOwnerMs).catch(() => false))
+      await removeTemporaryFolder(folder);
+    else if (Date.now() - stats.mtimeMs > leftoverAgeMs) await cleanUpIfEmpty(folder);
   }
 }

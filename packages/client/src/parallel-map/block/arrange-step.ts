@@ -1,0 +1,162 @@
+// Puts the stored run that a step of a block continues into that step's folder.
+//
+// A run is renamed or copied only by its owner, so never while another process works on it. Each rename is
+// atomic, and leaves every run where the next block looks for it. The map itself then compares its calls with
+// the run, so a poor choice can cost calls, but never gives a wrong result.
+
+import { randomUUID } from "node:crypto";
+import { rename } from "node:fs/promises";
+import { join } from "node:path";
+import type { Arrangement, ArrangeRequest } from "@acme/protocol";
+import {
+  encodeInputs,
+  knownRun,
+  type OwnerToken,
+  RunState,
+  readRunFile,
+  runPaths,
+  type StoredRun,
+} from "@acme/runs";
+import { cleanUp, existsNow, namesIn } from "@acme/runtime/files";
+import { takeOverRun } from "../control/take-over.js";
+import { InputsChangedError } from "../errors/map-errors.js";
+import { labelledInputs } from "../inputs/labelled-inputs.js";
+import { callKeys } from "../rerun/call-keys.js";
+import { getLegacyMap, pickledFunction } from "../rerun/pickled-map.js";
+import { serializeCode } from "../rerun/stored-code.js";
+import { loadAllCalls } from "../session/plan-run.js";
+import {
+  asidePrefix,
+  forgetRuns,
+  isSameCode,
+  readCandidates,
+  runOfFunction,
+  stepNumberOf,
+} from "./block-runs.js";
+import { copyRun } from "./copy-run.js";
+import { type Choice, chooseRun } from "./core/choose-run.js";
+
+/** A block keeps as many runs aside as it has steps, and at least this many. */
+const asideRunsKept = 10;
+
+/** @internal @throws InputsChangedError, RunInUseError, RunDetachedError */
+export async function arrangeStep(request: ArrangeRequest): Promise<Arrangement> {
+  const { block, number, map, displaced, update } = request;
+  if (number === 0) forgetRuns();
+  const folder = join(block, String(number));
+  const fn = pickledFunction(map);
+  const code = { ...(await serializeCode(fn)), name: map.name };
+  const inputs = labelledInputs(map.count, map.arguments);
+  const own = await runOfFunction(folder, map.name);
+  const unchanged = { displaced, hasMoved: false, takesOtherInputs: false };
+  const isUnchanged =
+    isSameCode(code, own?.run.code.at(-1)) &&
+    own?.run.inputs.sha256 === (await encodeInputs(inputs)).facts.sha256;
+  if (isUnchanged && displaced.length === 0) return unchanged;
+  const legacyInputs = getLegacyMap(fn)?.inputs;
+  const legacyKeys = legacyInputs && (await callKeys(legacyInputs));
+  const keys = (await callKeys(inputs)).map((key, at) => [key, legacyKeys?.[at] ?? key]);
+  const candidates = await readCandidates(block, number, code);
+  const choice = chooseRun({ number, keys, displaced }, candidates);
+  if (!update && !choice?.hasAllCalls) {
+    // The map says what differs from its own run.
+    if (own !== undefined) return unchanged;
+    await refuseOtherStep(request, folder);
+  }
+  const stays = choice ? choice.run.number === number : own !== undefined;
+  const aside = stays ? [] : await replaceRun(request, folder, choice);
+  const isKnown = choice?.hasAllCalls === true;
+  const others = displaced.filter((name) => choice?.needsCopy || name !== choice?.run.name);
+  return {
+    displaced: [...others, ...aside, ...(!isKnown && (choice ?? own) ? [String(number)] : [])],
+    hasMoved: !stays && (choice !== undefined || aside.length > 0),
+    takesOtherInputs: choice !== undefined && !(stays && isUnchanged),
+  };
+}
+
+/** A step with new calls may extend a block, but not take the place of one that has results. */
+async function refuseOtherStep({ block, displaced, map }: ArrangeRequest, folder: string) {
+  const aside = displaced.filter((name) => name.startsWith(asidePrefix));
+  for (const other of [folder, ...aside.map((name) => join(block, name))]) {
+    const run = await readRunFile(runPaths(other, { name: "" }).run);
+    if (run === undefined) continue;
+    const state = await RunState.load(await knownRun(run, other, false));
+    if (!(await loadAllCalls(state, state.lastWriteMs)).some(({ newest }) => newest)) continue;
+    throw new InputsChangedError(
+      block,
+      `${map.name} has new or changed calls, where the block had calls of ${run.function}`,
+      undefined,
+      "Give update=True to compute what differs, or another output_dir to start from scratch.",
+    );
+  }
+}
+
+/** Returns the new name of the run that was in the way, if there was one. */
+async function replaceRun(
+  request: ArrangeRequest,
+  folder: string,
+  choice: Choice | undefined,
+): Promise<string[]> {
+  const { block, map, keepsSeed } = request;
+  if (choice === undefined) return setAside(request, folder);
+  const source = join(block, choice.run.name);
+  return asOwner(source, map.name, async (owner, storedRun) => {
+    if (storedRun === undefined || !choice.needsCopy) {
+      const aside = await setAside(request, folder);
+      if (storedRun !== undefined) owner.moveRun(source, folder);
+      return aside;
+    }
+    const copy = join(block, `.copy-of-${choice.run.name}`);
+    const { calls, hasSameCode } = choice.run;
+    const usedIds = calls.flatMap(({ id, isListed }) => (hasSameCode && isListed ? id : []));
+    try {
+      await cleanUp(copy);
+      await copyRun(storedRun, copy, { usedIds, keepsSeed });
+      const aside = await setAside(request, folder);
+      await rename(copy, folder);
+      return aside;
+    } finally {
+      await cleanUp(copy);
+    }
+  });
+}
+
+async function setAside(request: ArrangeRequest, folder: string): Promise<string[]> {
+  if (!existsNow(runPaths(folder, { name: "" }).records)) return [];
+  await dropOldRuns(request);
+  const name = `${asidePrefix}${Date.now()}-${randomUUID().slice(0, 8)}`;
+  await asOwner(folder, request.map.name, (owner) =>
+    owner.moveRun(folder, join(request.block, name)),
+  );
+  return [name];
+}
+
+async function dropOldRuns({ block, displaced, map }: ArrangeRequest): Promise<void> {
+  const names = await namesIn(block);
+  const stepCount = names.filter((name) => stepNumberOf(name) !== undefined).length;
+  const old = names.filter((name) => name.startsWith(asidePrefix) && !displaced.includes(name));
+  // A rename comes first, so that a kill leaves no part of a run.
+  const bin = join(block, ".deleted");
+  for (const name of old.sort().slice(0, 1 - Math.max(asideRunsKept, stepCount))) {
+    const folder = join(block, name);
+    await cleanUp(bin);
+    // One that is in use, such as the run that this step has chosen, stays.
+    await asOwner(folder, map.name, (owner) => owner.moveRun(folder, bin)).catch(() => {});
+  }
+  await cleanUp(bin);
+}
+
+/** Owns the run of this function in the folder, or else the folder's first run. */
+async function asOwner<T>(
+  folder: string,
+  name: string,
+  work: (owner: OwnerToken, storedRun: StoredRun | undefined) => T | Promise<T>,
+): Promise<T> {
+  const paths = (await runOfFunction(folder, name))?.paths ?? runPaths(folder, { name });
+  const owner = await takeOverRun(paths);
+  try {
+    return await work(owner, await runOfFunction(folder, name));
+  } finally {
+    await owner.release();
+  }
+}

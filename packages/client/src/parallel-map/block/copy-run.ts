@@ -1,0 +1,66 @@
+// Copies a run for another step of its block. Files that never change are shared by hard links.
+
+import { randomInt } from "node:crypto";
+import { constants, copyFile, link, mkdir, open, stat, utimes } from "node:fs/promises";
+import { join } from "node:path";
+import { callLimits } from "@acme/calls";
+import {
+  describedRun,
+  isTokenName,
+  mainRecords,
+  type RunPaths,
+  type StoredRun,
+  writeFrames,
+  writeRunFile,
+} from "@acme/runs";
+import { entriesIn } from "@acme/runtime/files";
+import { encodeValue } from "@acme/serialize";
+
+interface CopyOptions {
+  /** The calls whose results stay with the original. */
+  readonly usedIds: readonly number[];
+  /** Whether the user has chosen the run's seed. */
+  readonly keepsSeed: boolean;
+}
+
+/** The caller must own the run. */
+export async function copyRun(
+  { run, paths, calls }: StoredRun,
+  folder: string,
+  { usedIds, keepsSeed }: CopyOptions,
+): Promise<void> {
+  await copyFolder(paths.folder, folder, paths);
+  const copy = describedRun(run, folder, paths.records !== mainRecords(paths.folder), calls);
+  const next = (run.revision ?? 0) + 1;
+  const forced = [
+    ...new Map([...(calls.forced ?? []), ...usedIds.map((id) => [id, next] as const)]),
+  ];
+  const { frames } = await encodeValue({ ...calls, forced });
+  await writeFrames(copy.paths.calls, frames, { replace: true });
+  // Both runs give their next call the same number, which must not get the same random numbers.
+  if (keepsSeed) return;
+  const seed = randomInt(callLimits.seeds);
+  await writeRunFile(copy.paths.run, { ...run, seed }, { replace: true });
+}
+
+async function copyFolder(from: string, to: string, paths: RunPaths): Promise<void> {
+  const unchanging = [join(paths.folder, `${paths.name}_payload`), paths.objects, paths.replaced];
+  const isUnchanging = unchanging.some((one) => `${from}/`.startsWith(`${one}/`));
+  await mkdir(to, { mode: (await stat(from)).mode });
+  for (const entry of entriesIn(from)) {
+    const [source, target] = [join(from, entry.name), join(to, entry.name)];
+    if (entry.isDirectory()) await copyFolder(source, target, paths);
+    if (!entry.isFile() || isTokenName(entry.name)) continue;
+    const copy = () => copyWithTimes(source, target, from !== paths.logs);
+    await (isUnchanging ? link(source, target).catch(copy) : copy());
+  }
+}
+
+async function copyWithTimes(source: string, target: string, syncs: boolean): Promise<void> {
+  const { atimeMs, mtimeMs } = await stat(source);
+  await copyFile(source, target, constants.COPYFILE_FICLONE);
+  await utimes(target, atimeMs / 1000, mtimeMs / 1000);
+  if (!syncs) return;
+  await using file = await open(target, "r");
+  await file.sync();
+}
