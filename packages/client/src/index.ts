@@ -248,6 +248,7 @@ export {
   tuple,
   type UnendedRun,
   type UpdatePlan,
+  undoMoves,
   unendedRuns,
   updateContainer,
   type VerifyProblem,

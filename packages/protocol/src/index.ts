@@ -151,6 +151,7 @@ export type {
   Arrangement,
   ArrangeRequest,
   MappedArgument,
+  MovedRun,
   PickledFunction,
   PickledMap,
   PlaceRequest,

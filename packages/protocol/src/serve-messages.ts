@@ -133,11 +133,17 @@ export interface ArrangeRequest {
   readonly displaced: readonly string[];
 }
 
+/** A run of the function `name` that was renamed or copied within the folder of its block. */
+export interface MovedRun {
+  readonly from: string;
+  readonly to: string;
+  readonly name: string;
+}
+
 export interface Arrangement {
   /** The folders that the block has set aside or updated so far. */
   readonly displaced: readonly string[];
-  /** Whether the step's folder has another run than before. */
-  readonly hasMoved: boolean;
+  readonly moves: readonly MovedRun[];
   /** Whether the map may change the run's list of calls without `update`. */
   readonly takesOtherInputs: boolean;
 }
@@ -164,6 +170,7 @@ export type ServeRequest = {
 } & (
   | ({ readonly op: "place" } & PlaceRequest)
   | ({ readonly op: "arrange" } & ArrangeRequest)
+  | { readonly op: "undoMoves"; readonly block: string; readonly moves: readonly MovedRun[] }
   | ({ readonly op: "stored" } & StoredRequest)
   | ({ readonly op: "variables" } & VariablesRequest)
   | {

@@ -72,7 +72,7 @@ class YieldedCalls:
         """Yields the calls, once the generator has ended."""
         for copy in list(self._latest.values()):
             self._confirm(copy, is_last=True)
-        items = [
+        items: list[Item] = [
             (_value(function), [*map(_value, args)], {k: _value(x) for k, x in keywords.items()})
             for function, args, keywords in self._items
         ]

@@ -73,10 +73,10 @@ class StoredCalls:
                 else:
                     # The map limits each call. joblib would also count the wait for a job.
                     self._parallel.timeout = None
-                    self._stream = _Stream(pmap, self._callbacks, self._timeout)
+                    self._stream = _Stream(pmap, self._callbacks, self._raised)
                     return self._stream.start()
         except AcmeError as error:
-            raise for_joblib(error, self._timeout)  # noqa: B904
+            raise self._raised(error)  # noqa: B904
         for value, callback in zip(list(pmap.results), self._callbacks.values(), strict=True):
             callback([value])
 
@@ -87,6 +87,11 @@ class StoredCalls:
         self._inputs.close()
         self._parallel.timeout = self._timeout
         self._stream, self._callbacks = None, {}
+
+    def _raised(self, error: AcmeError) -> BaseException:
+        if self._folder is not None:
+            self._folder.note_error(error)
+        return for_joblib(error, self._timeout)
 
     def _map_of(self, items: list[Item]) -> _BlockMap:
         is_stored = self._folder.has_function if self._folder else lambda _: False
@@ -121,7 +126,7 @@ class _BlockMap(ParallelMap):
             options = self._with({}, "the backend acme")
             pickled = self._pickled(self._calls, options, connection)
             answer = folder.arrange(connection, pickled.request, options)
-            if answer["hasMoved"]:
+            if answer["moves"]:
                 pickled.request.pop("former", None)
                 stored = connection.ask({"op": "stored", **self._place(options)}, Display())
                 pickled.continue_from(stored)
@@ -168,10 +173,13 @@ class _Stream(Display):
     """
 
     def __init__(
-        self, pmap: _BlockMap, callbacks: dict[int, Callback], timeout: float | None
+        self,
+        pmap: _BlockMap,
+        callbacks: dict[int, Callback],
+        raised: Callable[[AcmeError], BaseException],
     ) -> None:
         super().__init__(shows_progress=False)
-        self._map, self._callbacks, self._timeout = pmap, callbacks, timeout
+        self._map, self._callbacks, self._raised = pmap, callbacks, raised
         self._part, pmap.display = pmap.display, self
         self._is_written = threading.Event()
         pmap.on_written = self._is_written.set
@@ -215,7 +223,7 @@ class _Stream(Display):
             for position in list(self._callbacks):
                 self._deliver(position)
         except BaseException as error:
-            raised = for_joblib(error, self._timeout) if isinstance(error, AcmeError) else error
+            raised = self._raised(error) if isinstance(error, AcmeError) else error
             next(iter(self._callbacks.values()))(raised)
         finally:
             self._is_written.set()

@@ -65,6 +65,8 @@ class _Block:
 
     def end(self) -> None:
         display, self._display, self.is_open = self._display, None, False
+        if self.folder is not None:
+            self.folder.end()
         if display is not None:
             display.end()
             _pool.end_kept_jobs()

@@ -46,7 +46,7 @@ class Inputs(unittest.TestCase):
         self.assertTrue(all(a.data is b for a, b in zip(got[2::4], got[1::4], strict=True)))
 
     def test_unchanged_arguments_stay_the_same_objects(self):
-        values = [{"a": [1]}, np.zeros(LENGTH), Doubled(), (x for x in ()), np.random.RandomState(0)]
+        values = [{"a": [1]}, np.zeros(LENGTH), Doubled(), (x for x in ()), np.random.RandomState()]
         got = collected(iter(values * 3))
         self.assertEqual(list(map(id, got)), list(map(id, values * 3)))
 

@@ -82,6 +82,19 @@ class Steps(InFolder):
                 self.assertEqual(script("a", "abc", **options), ("", [a, later]))
             os.rename("out", f"out-{len(os.listdir())}")
 
+    def test_a_refused_block_puts_its_runs_back(self):
+        _, before = script("a", "b", "c")
+        with self.assertRaisesRegex(acme_js.AcmeError, "update=True"):
+            script("c", "a", "x")
+        self.assertEqual(sorted(os.listdir("out")), ["0", "1", "2"])
+        self.assertEqual([list(acme_js.open_run(f"out/{k}").results) for k in range(3)], before)
+
+    def test_a_moved_run_resumes_by_itself(self):
+        script("a", "b")
+        _, (b, _) = script("b", "a")
+        acme_js.open_run("out/0").resume(redo=[0], local=True, progress=False)
+        self.assertEqual((read("calls"), list(acme_js.open_run("out/0").results)), ("b", b))
+
     def test_a_split_step(self):
         _, [abcd] = script("abcd")
         self.assertEqual(script("ab", "cd"), ("", [abcd[:2], abcd[2:]]))

@@ -10,6 +10,7 @@ import {
   makeObjectsFolder,
   type ObjectsFolder,
   storedFunctionIn,
+  undoMoves,
   variablesOfCalls,
 } from "@acme/client";
 import { ArgumentError, type ServeRequest } from "@acme/protocol";
@@ -106,6 +107,8 @@ class Session {
         return this.#objectsFolder;
       case "arrange":
         return arrangeStep(request);
+      case "undoMoves":
+        return undoMoves(request.block, request.moves);
       case "stored":
         return storedFunctionIn(request);
       case "variables":

@@ -7,7 +7,7 @@
 import { randomUUID } from "node:crypto";
 import { rename } from "node:fs/promises";
 import { join } from "node:path";
-import type { Arrangement, ArrangeRequest } from "@acme/protocol";
+import type { Arrangement, ArrangeRequest, MovedRun } from "@acme/protocol";
 import {
   encodeInputs,
   knownRun,
@@ -48,7 +48,7 @@ export async function arrangeStep(request: ArrangeRequest): Promise<Arrangement>
   const code = { ...(await serializeCode(fn)), name: map.name };
   const inputs = labelledInputs(map.count, map.arguments);
   const own = await runOfFunction(folder, map.name);
-  const unchanged = { displaced, hasMoved: false, takesOtherInputs: false };
+  const unchanged = { displaced, moves: [], takesOtherInputs: false };
   const isUnchanged =
     isSameCode(code, own?.run.code.at(-1)) &&
     own?.run.inputs.sha256 === (await encodeInputs(inputs)).facts.sha256;
@@ -64,14 +64,25 @@ export async function arrangeStep(request: ArrangeRequest): Promise<Arrangement>
     await refuseOtherStep(request, folder);
   }
   const stays = choice ? choice.run.number === number : own !== undefined;
-  const aside = stays ? [] : await replaceRun(request, folder, choice);
+  const moves = stays ? [] : await replaceRun(request, folder, choice);
+  const aside = moves.map(({ to }) => to).filter((name) => name.startsWith(asidePrefix));
   const isKnown = choice?.hasAllCalls === true;
   const others = displaced.filter((name) => choice?.needsCopy || name !== choice?.run.name);
   return {
     displaced: [...others, ...aside, ...(!isKnown && (choice ?? own) ? [String(number)] : [])],
-    hasMoved: !stays && (choice !== undefined || aside.length > 0),
+    moves,
     takesOtherInputs: choice !== undefined && !(stays && isUnchanged),
   };
+}
+
+/** @internal Moves runs back, as far as their places are free. */
+export async function undoMoves(block: string, moves: readonly MovedRun[]): Promise<void> {
+  for (const { from, to, name } of moves.toReversed()) {
+    if (existsNow(join(block, from)) || !existsNow(join(block, to))) return;
+    await asOwner(join(block, to), name, (owner) =>
+      owner.moveRun(join(block, to), join(block, from)),
+    );
+  }
 }
 
 /** A step with new calls may extend a block, but not take the place of one that has results. */
@@ -91,20 +102,22 @@ async function refuseOtherStep({ block, displaced, map }: ArrangeRequest, folder
   }
 }
 
-/** Returns the new name of the run that was in the way, if there was one. */
 async function replaceRun(
   request: ArrangeRequest,
   folder: string,
   choice: Choice | undefined,
-): Promise<string[]> {
-  const { block, map, keepsSeed } = request;
+): Promise<MovedRun[]> {
+  const { block, number, map, keepsSeed } = request;
   if (choice === undefined) return setAside(request, folder);
   const source = join(block, choice.run.name);
   return asOwner(source, map.name, async (owner, storedRun) => {
-    if (storedRun === undefined || !choice.needsCopy) {
+    const move = { from: choice.run.name, to: String(number), name: map.name };
+    // Another process has just taken it.
+    if (storedRun === undefined) return setAside(request, folder);
+    if (!choice.needsCopy) {
       const aside = await setAside(request, folder);
-      if (storedRun !== undefined) owner.moveRun(source, folder);
-      return aside;
+      owner.moveRun(source, folder);
+      return [...aside, move];
     }
     const copy = join(block, `.copy-of-${choice.run.name}`);
     const { calls, hasSameCode } = choice.run;
@@ -114,21 +127,21 @@ async function replaceRun(
       await copyRun(storedRun, copy, { usedIds, keepsSeed });
       const aside = await setAside(request, folder);
       await rename(copy, folder);
-      return aside;
+      return [...aside, move];
     } finally {
       await cleanUp(copy);
     }
   });
 }
 
-async function setAside(request: ArrangeRequest, folder: string): Promise<string[]> {
-  if (!existsNow(runPaths(folder, { name: "" }).records)) return [];
+async function setAside(request: ArrangeRequest, folder: string): Promise<MovedRun[]> {
+  if (!existsNow(folder)) return [];
   await dropOldRuns(request);
   const name = `${asidePrefix}${Date.now()}-${randomUUID().slice(0, 8)}`;
   await asOwner(folder, request.map.name, (owner) =>
     owner.moveRun(folder, join(request.block, name)),
   );
-  return [name];
+  return [{ from: String(request.number), to: name, name: request.map.name }];
 }
 
 async function dropOldRuns({ block, displaced, map }: ArrangeRequest): Promise<void> {

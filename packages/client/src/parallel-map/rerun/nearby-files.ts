@@ -1,6 +1,6 @@
 // Lists the files that calls which are not fully observed may use: those below the working directory, and below
 // the folders that the command names or mounts.
-import { basename, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { templateText, UserFiles } from "@acme/calls";
 import {
   isIncidental,
@@ -13,6 +13,7 @@ import {
 import { entriesIn } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { commandSpec } from "../../command/command.js";
+import { getPickled } from "../../python/python-function.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { isFolder } from "./script-places.js";
 
@@ -49,11 +50,20 @@ const isRunRecord = (name: string): boolean =>
   /^(?:provenance|failures)(?:_.*)?\.json$|_payload$/.test(name);
 
 interface ListingRules {
+  readonly fn: MapInFolder["fn"];
   readonly paths: RunPaths;
   readonly cwd: string;
   readonly isIgnored: (path: string) => boolean;
   /** The search is given up after this long. */
   readonly timeLimitMs?: number | undefined;
+}
+
+/** The runs of a joblib block change their places and results, and give each other only arguments. */
+function isOtherStep(folder: string, { fn, paths }: ListingRules): boolean {
+  const isSibling = folder !== paths.folder && dirname(folder) === dirname(paths.folder);
+  const areNumbered = [folder, paths.folder].every((one) => /^\d+$/.test(basename(one)));
+  const pickled = getPickled(fn);
+  return isSibling && areNumbered && pickled !== undefined && pickled.streams === undefined;
 }
 
 /** Returns undefined if there are too many files. Logs, notes, figures and hidden files are left out. */
@@ -74,6 +84,7 @@ export function listNearby(roots: readonly string[], rules: ListingRules): Listi
     visited.add(`${dev} ${ino}`);
     const entries = orElse(() => entriesIn(folder), []);
     const isRun = folder === paths.folder || entries.some(({ name }) => name === ".acme");
+    if (isRun && isOtherStep(folder, rules)) continue;
     for (const entry of entries) {
       const path = join(folder, entry.name);
       if (entry.name.startsWith(".") || (isRun && isRunRecord(entry.name)) || isIgnored(path))

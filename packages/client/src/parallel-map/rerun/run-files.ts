@@ -171,7 +171,8 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
     settings: settings.entries,
     copiedGenerator: copiedGenerator(map, request.results),
     listing() {
-      nearby ??= { listing: listNearby(nearbyRoots(map, code.folders), { paths, cwd, isIgnored }) };
+      const rules = { fn: map.fn, paths, cwd, isIgnored };
+      nearby ??= { listing: listNearby(nearbyRoots(map, code.folders), rules) };
       return nearby.listing;
     },
     scripts: new Set(hashedFiles(code)),

@@ -269,7 +269,7 @@ export class SessionFiles {
     record.watched = { ...record.watched, startedMs: Date.now() };
     if (!expectsGaps && commandSpec(fn) === undefined) return;
     const timeLimitMs = expectsGaps ? undefined : rerunLimits.spareSnapshotMs;
-    const rules = { paths, cwd, isIgnored: ignoreMatcher(run.ignore, cwd), timeLimitMs };
+    const rules = { fn, paths, cwd, isIgnored: ignoreMatcher(run.ignore, cwd), timeLimitMs };
     const listing = listNearby(nearbyRoots(this.#map, this.#codeFiles.folders), rules);
     if (listing === undefined && !expectsGaps) return;
     record.revisions.set(current.revision, {
