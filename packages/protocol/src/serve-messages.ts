@@ -141,6 +141,8 @@ export interface MovedRun {
 }
 
 export interface Arrangement {
+  /** The `version` for reading the step's results. Another process may move the run as soon as its map ends. */
+  readonly version: string;
   /** The folders that the block has set aside or updated so far. */
   readonly displaced: readonly string[];
   readonly moves: readonly MovedRun[];

@@ -77,7 +77,10 @@ class StoredCalls:
                     return self._stream.start()
         except AcmeError as error:
             raise self._raised(error)  # noqa: B904
-        for value, callback in zip(list(pmap.results), self._callbacks.values(), strict=True):
+        values: list[Any] = []
+        while len(values) < pmap.n_inputs:
+            values += pmap.results_from(len(values), pmap.n_inputs)
+        for value, callback in zip(values, self._callbacks.values(), strict=True):
             callback([value])
 
     def stop(self) -> None:
@@ -115,8 +118,7 @@ class _BlockMap(ParallelMap):
         #: Further options for Node.
         self.extras: dict[str, Any] = {"keepsJobs": True}
         self.on_written: Callable[[], None] = lambda: None
-        #: The run, from before the first call on.
-        self.begun_run: Run | None = None
+        self._step: Run | None = None
         self._prepared: Any = None
 
     def take_step(self, folder: BlockFolder) -> None:
@@ -132,8 +134,19 @@ class _BlockMap(ParallelMap):
                 pickled.continue_from(stored)
         if answer["takesOtherInputs"] and not options.get("update"):
             self.extras["resume"] = {"update": True, "isRepeat": True}
+        self._step = Run(options["output_dir"], self._name)
+        self._step._which["version"] = answer["version"]
         pickled.elsewhere = folder.arrays
         self._prepared = pickled
+
+    def results_from(self, start: int, end: int) -> list[Any]:
+        """Returns at least the first of these results, also while the map runs."""
+        if self._step is None:
+            return list(self.results)[start:end]
+        values = self._step.results._values(start, min(end, start + VALUES_AT_ONCE))
+        # This raises if another process has put another run there meanwhile.
+        len(self._step.results)
+        return values
 
     def _submit(self, op: str, calls: Any, given: Any, options: Any, on_value: Any = None) -> Any:
         resume = {**options.get("resume", {}), **self.extras.get("resume", {})}
@@ -150,8 +163,7 @@ class _BlockMap(ParallelMap):
             )
         return pickled
 
-    def _written(self, run: Run | None) -> None:
-        self.begun_run = run
+    def _written(self) -> None:
         self.on_written()
 
     def _what_resumes(self, run: Any) -> str:
@@ -229,9 +241,6 @@ class _Stream(Display):
             self._is_written.set()
 
     def _deliver(self, position: int) -> None:
-        # While this map owns the run: later, another block may put other results there.
-        if "version" not in self._run()._which:
-            self._run()._pinned()
         self._unread.add(position)
         self._callbacks.pop(position)(self._result_at(position))
 
@@ -240,11 +249,7 @@ class _Stream(Display):
             end = position + 1
             while end in self._unread and end - position < VALUES_AT_ONCE:
                 end += 1
-            values = dict(enumerate(self._run().results._values(position, end), position))
+            values = dict(enumerate(self._map.results_from(position, end), position))
             self._unread.difference_update(values)
             self._values.update(values)
         yield self._values.pop(position)
-
-    def _run(self) -> Run:
-        assert self._map.begun_run is not None
-        return self._map.begun_run

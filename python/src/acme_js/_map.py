@@ -342,7 +342,7 @@ class ParallelMap:
             if pickled.generators is not None:
                 self._children = pickled.generators.take(place["folder"], self._name)
             run = place["folder"] and Run(place["folder"], place["name"])
-            self._written(run)
+            self._written()
             options.update({"outputDir": run.folder} if run else {})
             kept = ("write_worker_results", "seed", *OF_CODE)
             self._last_options = {name: given[name] for name in kept if name in given}
@@ -369,7 +369,7 @@ class ParallelMap:
                 _reuse_hint.note_map(import_seconds, time.perf_counter() - start)
             return answer
 
-    def _written(self, run: Run | None) -> None:
+    def _written(self) -> None:
         """Is called once the function and arguments are stored, before any call starts."""
 
     def _what_resumes(self, run: Run) -> str:

@@ -1,5 +1,6 @@
 """The calls that a generator yields keep the values that they had then."""
 
+import contextlib
 import types
 import unittest
 import weakref
@@ -15,12 +16,11 @@ LENGTH = 10_000
 
 
 def collected(arguments):
-    calls = YieldedCalls(None, is_generated=True)
-    for one in arguments:
-        calls.add((print, [one], {}))
-    with calls.finished() as items:
-        calls.close()
-        return [args[0] for _, args, _ in items]
+    with contextlib.closing(YieldedCalls(None, is_generated=True)) as calls:
+        for one in arguments:
+            calls.add((print, [one], {}))
+        with calls.finished() as items:
+            return [args[0] for _, args, _ in items]
 
 
 class Doubled:

@@ -91,9 +91,9 @@ class Steps(InFolder):
 
     def test_a_moved_run_resumes_by_itself(self):
         script("a", "b")
-        _, (b, _) = script("b", "a")
+        script("b", "a")
         acme_js.open_run("out/0").resume(redo=[0], local=True, progress=False)
-        self.assertEqual((read("calls"), list(acme_js.open_run("out/0").results)), ("b", b))
+        self.assertEqual((read("calls"), acme_js.open_run("out/0").results[0][0]), ("b", "b"))
 
     def test_a_split_step(self):
         _, [abcd] = script("abcd")

@@ -25,6 +25,7 @@ import { callKeys } from "../rerun/call-keys.js";
 import { getLegacyMap, pickledFunction } from "../rerun/pickled-map.js";
 import { serializeCode } from "../rerun/stored-code.js";
 import { loadAllCalls } from "../session/plan-run.js";
+import { contentToken } from "../status/python-reader.js";
 import {
   asidePrefix,
   forgetRuns,
@@ -48,10 +49,11 @@ export async function arrangeStep(request: ArrangeRequest): Promise<Arrangement>
   const code = { ...(await serializeCode(fn)), name: map.name };
   const inputs = labelledInputs(map.count, map.arguments);
   const own = await runOfFunction(folder, map.name);
-  const unchanged = { displaced, moves: [], takesOtherInputs: false };
+  const inputsHash = (await encodeInputs(inputs)).facts.sha256;
+  const version = contentToken(code.hash, inputsHash);
+  const unchanged = { version, displaced, moves: [], takesOtherInputs: false };
   const isUnchanged =
-    isSameCode(code, own?.run.code.at(-1)) &&
-    own?.run.inputs.sha256 === (await encodeInputs(inputs)).facts.sha256;
+    isSameCode(code, own?.run.code.at(-1)) && own?.run.inputs.sha256 === inputsHash;
   if (isUnchanged && displaced.length === 0) return unchanged;
   const legacyInputs = getLegacyMap(fn)?.inputs;
   const legacyKeys = legacyInputs && (await callKeys(legacyInputs));
@@ -70,6 +72,7 @@ export async function arrangeStep(request: ArrangeRequest): Promise<Arrangement>
   const others = displaced.filter((name) => choice?.needsCopy || name !== choice?.run.name);
   return {
     displaced: [...others, ...aside, ...(!isKnown && (choice ?? own) ? [String(number)] : [])],
+    version,
     moves,
     takesOtherInputs: choice !== undefined && !(stays && isUnchanged),
   };

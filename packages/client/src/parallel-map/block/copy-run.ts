@@ -37,7 +37,7 @@ export async function copyRun(
   ];
   const { frames } = await encodeValue({ ...calls, forced });
   await writeFrames(copy.paths.calls, frames, { replace: true });
-  // Both runs give their next call the same number, which must not get the same random numbers.
+  // Both runs give their next call the same number, which must not get the same `ACME_SEED`.
   if (keepsSeed) return;
   const seed = randomInt(callLimits.seeds);
   await writeRunFile(copy.paths.run, { ...run, seed }, { replace: true });

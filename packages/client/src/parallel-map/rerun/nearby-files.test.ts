@@ -21,6 +21,11 @@ test("leaves out logs, notes, figures, hidden and ignored files, and the records
   }
   symlinkSync("..", join(cwd, "raw/cycle"));
   const paths = runPaths(join(cwd, "out"), { name: "fit" });
-  const listing = listNearby([cwd], { fn: () => {}, paths, cwd, isIgnored: ignoreMatcher("scratch", cwd) });
+  const listing = listNearby([cwd], {
+    fn: () => {},
+    paths,
+    cwd,
+    isIgnored: ignoreMatcher("scratch", cwd),
+  });
   expect(Array.from(listing?.keys() ?? [], (path) => relative(cwd, path)).sort()).toEqual(data);
 });

@@ -25,7 +25,7 @@ interface ResultsSelector extends WhichRun {
   readonly folder: string;
   /** Whether other users' pickles may be read. */
   readonly trust?: boolean | undefined;
-  /** A token from `version()`. If set, reading fails once the run's function or inputs have changed. */
+  /** A token from `version()` or `contentToken`. If set, reading fails once the run's function or inputs have changed. */
   readonly version?: string | undefined;
 }
 
@@ -96,8 +96,10 @@ export class PythonReader {
 
   async #open(which: ResultsSelector): Promise<OpenedRun> {
     const openedRun = await this.#load(which);
-    if (which.version === undefined || which.version === versionToken(openedRun.storedRun))
-      return openedRun;
+    const { storedRun } = openedRun;
+    const { sha256 = "", stored = sha256 } = storedRun.run.code.at(-1) ?? {};
+    const tokens = [versionToken(storedRun), contentToken(stored, storedRun.run.inputs.sha256)];
+    if (which.version === undefined || tokens.includes(which.version)) return openedRun;
     throw new NoRunError(
       which.folder,
       "another map has since updated this folder with its own function or inputs: use that map or " +
@@ -120,6 +122,10 @@ export class PythonReader {
 
 const versionToken = ({ run }: StoredRun): string =>
   `${run.runId} ${run.code.at(-1)?.sha256} ${run.inputs.sha256}`;
+
+/** Stands for any run with this function and these inputs. It is known before the run is opened. */
+export const contentToken = (codeHash: string, inputsHash: string): string =>
+  `${codeHash} ${inputsHash}`;
 
 /** Returns a cache key that changes when calls finish, and when the run is updated or tidied. */
 function cacheKey({ paths }: StoredRun): string {
