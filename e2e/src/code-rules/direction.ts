@@ -152,6 +152,7 @@ export const folderOrders: Readonly<Record<string, readonly string[]>> = {
     "control",
     "session",
     "dispatch",
+    "block",
     "run",
     "detached",
   ],

@@ -66,6 +66,7 @@ it("deletes the files of runs only after a check of ownership", () => {
     "state/replaced-results.ts": "a cache, which is verified before it is used",
     "upkeep/make-room.ts": "that cache, when there is no room for an owner's token",
     "control/cleanup.ts": "deletes a folder that it has renamed as its owner",
+    "block/arrange-step.ts": "deletes a folder that it has renamed as its owner",
     "control/end-run.ts": "private files, and the report that it has just written",
     "status/records.ts": "the reserved space, which holds no data",
     "status/run-index.ts": "not in a run folder",

@@ -126,13 +126,13 @@ async function replaceRun(
     const { calls, hasSameCode } = choice.run;
     const usedIds = calls.flatMap(({ id, isListed }) => (hasSameCode && isListed ? id : []));
     try {
-      await cleanUp(copy);
+      await owner.delete(copy);
       await copyRun(storedRun, copy, { usedIds, keepsSeed });
       const aside = await setAside(request, folder);
       await rename(copy, folder);
       return [...aside, move];
     } finally {
-      await cleanUp(copy);
+      await owner.delete(copy);
     }
   });
 }

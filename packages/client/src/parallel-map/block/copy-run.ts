@@ -1,7 +1,7 @@
 // Copies a run for another step of its block. Files that never change are shared by hard links.
 
 import { randomInt } from "node:crypto";
-import { constants, copyFile, link, mkdir, open, stat, utimes } from "node:fs/promises";
+import { constants, copyFile, link, mkdir, open, utimes } from "node:fs/promises";
 import { join } from "node:path";
 import { callLimits } from "@acme/calls";
 import {
@@ -13,7 +13,7 @@ import {
   writeFrames,
   writeRunFile,
 } from "@acme/runs";
-import { entriesIn } from "@acme/runtime/files";
+import { entriesIn, statNow } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 
 interface CopyOptions {
@@ -46,7 +46,7 @@ export async function copyRun(
 async function copyFolder(from: string, to: string, paths: RunPaths): Promise<void> {
   const unchanging = [join(paths.folder, `${paths.name}_payload`), paths.objects, paths.replaced];
   const isUnchanging = unchanging.some((one) => `${from}/`.startsWith(`${one}/`));
-  await mkdir(to, { mode: (await stat(from)).mode });
+  await mkdir(to, { mode: statNow(from)?.mode });
   for (const entry of entriesIn(from)) {
     const [source, target] = [join(from, entry.name), join(to, entry.name)];
     if (entry.isDirectory()) await copyFolder(source, target, paths);
@@ -57,9 +57,10 @@ async function copyFolder(from: string, to: string, paths: RunPaths): Promise<vo
 }
 
 async function copyWithTimes(source: string, target: string, syncs: boolean): Promise<void> {
-  const { atimeMs, mtimeMs } = await stat(source);
+  const stats = statNow(source);
+  if (stats === undefined) return;
   await copyFile(source, target, constants.COPYFILE_FICLONE);
-  await utimes(target, atimeMs / 1000, mtimeMs / 1000);
+  await utimes(target, stats.atimeMs / 1000, stats.mtimeMs / 1000);
   if (!syncs) return;
   await using file = await open(target, "r");
   await file.sync();

@@ -25,7 +25,7 @@ interface ResultsSelector extends WhichRun {
   readonly folder: string;
   /** Whether other users' pickles may be read. */
   readonly trust?: boolean | undefined;
-  /** A token from `version()` or `contentToken`. If set, reading fails once the run's function or inputs have changed. */
+  /** From `version()` or `contentToken`. If set, reading fails once the run's function or inputs have changed. */
   readonly version?: string | undefined;
 }
 

@@ -1,3 +1,4 @@
+// Which stored run a step of a block continues.
 import { expect, it } from "vitest";
 import { type Candidate, chooseRun } from "./choose-run.js";
 
