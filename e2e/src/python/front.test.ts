@@ -92,7 +92,11 @@ it("offers an Executor", { timeout: 900_000 }, (context) =>
 );
 
 it("works as a joblib backend", { timeout: 300_000 }, (context) =>
-  expectFrontTests(pythonFor(context), "test_joblib"),
+  expectFrontTests(pythonFor(context), "test_joblib", "test_joblib_inputs"),
+);
+
+itInSoak("finds the stored calls of a joblib block, and streams", { timeout: 600_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_joblib_steps"),
 );
 
 it("finds the modules that a notebook's function imports", { timeout: 300_000 }, (context) =>

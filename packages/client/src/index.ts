@@ -130,6 +130,7 @@ export {
   submitAfterRun,
 } from "./parallel-map/control/submission-outcome.js";
 export {
+  arrangeStep,
   type CallArguments,
   type CallDone,
   type CallFailed,
@@ -250,6 +251,7 @@ export {
   tuple,
   type UnendedRun,
   type UpdatePlan,
+  undoMoves,
   unendedRuns,
   updateContainer,
   type VerifyProblem,

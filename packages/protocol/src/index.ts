@@ -148,7 +148,10 @@ export type {
   UploadedFile,
 } from "./python-side.js";
 export type {
+  Arrangement,
+  ArrangeRequest,
   MappedArgument,
+  MovedRun,
   PickledFunction,
   PickledMap,
   PlaceRequest,

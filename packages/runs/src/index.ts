@@ -148,6 +148,7 @@ export {
   rulesAsBegun,
 } from "./records/migration.js";
 export { mergeObservations, readObservations } from "./records/observed-journal.js";
+export { isTokenName } from "./records/owner-files.js";
 export {
   isSameProject,
   type Move,
@@ -183,6 +184,7 @@ export type { CodeVersion, RunFile, RunWarning, StoredRun } from "./records/run-
 export {
   assertUnowned,
   FolderWatch,
+  isAbandoned,
   isOwned,
   type Ownership,
   OwnerToken,

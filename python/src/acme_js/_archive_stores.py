@@ -18,6 +18,8 @@ class FolderArchive(contextlib.ExitStack):
         super().__init__()
         self._folder, self._syncs, self._is_private = folder, syncs, is_private
         self._files = {f"{uuid.uuid4().hex}.zip": None}
+        #: Folders of other runs, by the name of a large buffer that each has.
+        self.elsewhere: dict[str, str] = {}
         self._names: set[str] = set()
         file = self.enter_context(self._publishing(self.files[0]))
         self._zipped = self.enter_context(zipfile.ZipFile(file, "w"))
@@ -33,7 +35,12 @@ class FolderArchive(contextlib.ExitStack):
             self._names.add(name)
 
     def add_large(self, name: str, buffer: memoryview) -> None:
-        if not os.path.exists(os.path.join(self._folder, name)):
+        path = os.path.join(self._folder, name)
+        if name in self.elsewhere:
+            # The file system may have no hard links, and the other run may be gone.
+            with contextlib.suppress(OSError):
+                os.link(os.path.join(self.elsewhere[name], name), path)
+        if not os.path.exists(path):
             with self._publishing(name) as file:
                 file.write(buffer)
         self._files[name] = None

@@ -161,6 +161,7 @@ class Connection:
 
     def read(self, display: Display) -> list[Event]:
         """Returns the answers and events that come within a moment, and shows the messages."""
+        display.poll()
         with selectors.DefaultSelector() as selector:
             selector.register(self._answers, selectors.EVENT_READ)
             data = self._answers.read(READ_BYTES) if selector.select(POLL_SECONDS) else None

@@ -17,6 +17,7 @@ from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from acme_js._arguments import Calls, Column, positional_names
+from acme_js._display import Display
 from acme_js._errors import AcmeError
 from acme_js._options import checked_for_series
 
@@ -70,7 +71,7 @@ class Executor(concurrent.futures.Executor):
         options = checked_for_series(options, "Executor", _NOT_OPTIONS)
         # A search makes many small calls, and a file for each would exhaust a quota.
         stored = {"pack": True} if options.get("output_dir") else {}
-        self._maps = GrowingMaps({"python": sys.executable, "verbose": False, **stored, **options})
+        self._maps = GrowingMaps({"verbose": False, **stored, **options}, Display(shows_progress=False))
         workers = options.get("n_workers")
         self.size = workers if isinstance(workers, int) else os.cpu_count() or 1
         self._is_shut_down = False

@@ -11,6 +11,7 @@ import collections
 import contextlib
 import itertools
 import os
+import sys
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
@@ -24,6 +25,7 @@ from acme_js._channel import Channel
 from acme_js._display import Display
 from acme_js._errors import AcmeError, warn
 from acme_js._map import connected, initializer_of, new_seed
+from acme_js._objects import PickledMap
 from acme_js._options import for_node
 
 #: The most maps that stay open.
@@ -41,13 +43,21 @@ class _Map(NamedTuple):
 
 
 class GrowingMaps:
-    """``options`` are those of a map."""
+    """``options`` are those of a map. ``examine`` may refuse the calls that it is shown."""
 
-    def __init__(self, options: dict[str, Any], splits_generators: bool = True) -> None:
+    def __init__(
+        self,
+        options: dict[str, Any],
+        display: Display,
+        examine: Callable[[PickledMap], None] = lambda _: None,
+        splits_generators: bool = True,
+    ) -> None:
+        self._display, self._examine = display, examine
         self._initializer = initializer_of(options)
         folder = options.get("output_dir")
         self._folder = folder and os.path.abspath(os.path.expanduser(folder))
-        self._options = {**for_node(options), "onError": "continue", "keepsJobs": True}
+        self._options = {"python": sys.executable, **for_node(options)}
+        self._options |= {"onError": "continue", "keepsJobs": True}
         self._options.pop("outputDir", None)
         if not folder:
             self._options.update(output="memory", seed=self._options.get("seed", new_seed()))
@@ -75,6 +85,7 @@ class GrowingMaps:
             # Node starts while the first calls are pickled.
             self._connect()
             batch = Batch(function, name, calls, self._initializer, self._used_generators)
+            self._examine(batch.pickled)
             used = self._used_generators or {}
             for key in list(itertools.islice(used, max(len(used) - GENERATORS_MAX, 0))):
                 del used[key]
@@ -117,7 +128,7 @@ class GrowingMaps:
     def _connect(self) -> Channel:
         if self._channel is None:
             connection = self._ending.enter_context(connected("compute", self._options))
-            display = self._ending.enter_context(Display(shows_progress=False))
+            display = self._ending.enter_context(self._display)
             connection.begin()
             self._channel = Channel(connection, display, self._queue.on_events)
         return self._channel

@@ -7,19 +7,21 @@ into a column that does not identify the call.
 
 from __future__ import annotations
 
-import inspect
 import re
 import sys
 import types
 import uuid
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
-from acme_js._arguments import Column, Columns, parameters_of
+from acme_js._arguments import Column, Columns, parameters_of, positional_names
+from acme_js._objects import PickledMap
 from acme_js._programs import program
 
 #: What ``delayed`` makes of a call: its function, its arguments and its keywords.
 Item = tuple[Any, Sequence[Any], dict[str, Any]]
+#: Takes the results of a batch, or the exception that ``Parallel`` is to raise.
+Callback = Callable[[Iterable[Any] | BaseException], None]
 
 #: The parameters of scikit-learn's own functions that do not affect their results.
 _COUNTERS = ("split_progress", "candidate_progress", "tree_idx", "n_trees", "verbose")
@@ -29,12 +31,21 @@ _CONTEXTS = ("callback_ctx", "caller")
 _WRAPPED = ("config", "warning_filters")
 
 
-def map_of(items: Sequence[Item], nested: tuple[Any, int | None]) -> tuple[Any, Columns]:
-    """``nested`` has the backend and the ``n_jobs`` for a ``Parallel`` inside a call."""
+def map_of(
+    items: Sequence[Item],
+    nested: tuple[Any, int | None],
+    is_stored: Callable[[str], bool] = lambda _: False,
+) -> tuple[Any, Columns]:
+    """``nested`` has the backend and the ``n_jobs`` for a ``Parallel`` inside a call.
+
+    Calls of several functions may come in another order each time, so their map keeps a name
+    that ``is_stored``.
+    """
     calls = program("joblib_call")
     functions = [one.function if _is_wrapper(one) else one for one, _, _ in items]
     common = functions[0] if all(_is_same(one, functions[0]) for one in functions) else None
-    positional = _positional_names(common, items)
+    named = {name for _, _, keywords in items for name in keywords}
+    positional = positional_names(common, max(len(args) for _, args, _ in items), named)
     contexts: dict[tuple[int, ...], Any] = {}
     # It marks the calls that run out of memory: see `_unfinished_fits.py`.
     attempt = uuid.uuid4().hex
@@ -63,7 +74,18 @@ def map_of(items: Sequence[Item], nested: tuple[Any, int | None]) -> tuple[Any, 
         is_shared = name != calls.BOOKKEEPING and all(one is values[0] for one in values)
         is_counted = name not in (calls.CONTEXT, calls.BOOKKEEPING)
         columns.append(Column(values[:1] if is_shared else values, is_shared, [], is_counted))
-    return calls.JoblibCall(_name_of(functions[0]), common, positional), Columns(columns, names)
+    titles = list(dict.fromkeys(map(_name_of, functions if common is None else [common])))
+    title = next(filter(is_stored, titles), titles[0]) if len(titles) > 1 else titles[0]
+    return calls.JoblibCall(title, common, positional), Columns(columns, names)
+
+
+def refuse_writable_files(pickled: PickledMap) -> None:
+    """With joblib's own backends, such an array is a common way to return results."""
+    for name in pickled.found.writable_files:
+        raise TypeError(
+            f"{name} holds a np.memmap that is open for writing, but with the backend acme "
+            'calls write to a copy: return their results instead, or open it with mode="r"'
+        )
 
 
 def unseeded_objects() -> Iterator[str]:
@@ -81,6 +103,11 @@ def unseeded_objects() -> Iterator[str]:
             if owner is None and any(one is default for one in variables.values()):
                 yield frame.f_code.co_name
         frame = frame.f_back
+
+
+def is_context(function: Any, keyword: str) -> bool:
+    """Whether an argument only serves scikit-learn to call its callbacks."""
+    return keyword in _CONTEXTS and (_is_wrapper(function) or _is_sklearn(function))
 
 
 def _sees_order(function: Any) -> bool:
@@ -105,18 +132,6 @@ def _take_bookkeeping(row: dict[str, Any], callbacks_column: str) -> dict[str, A
     if own := [one for one in callbacks or () if not _is_sklearn(type(one))]:
         row[callbacks_column] = own
     return taken
-
-
-def _positional_names(function: Any, items: Sequence[Item]) -> list[str]:
-    """Returns the names of the function's parameters, and numbers where those would mislead."""
-    parameters = (None if function is None else parameters_of(function)) or {}
-    kinds = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
-    names = [name for name, one in parameters.items() if one.kind in kinds]
-    keywords = {name for _, _, named in items for name in named}
-    return [
-        names[at] if at < len(names) and names[at] not in keywords else f"(argument {at + 1})"
-        for at in range(max(len(args) for _, args, _ in items))
-    ]
 
 
 def _is_same(one: Any, other: Any) -> bool:

@@ -33,6 +33,8 @@ class PickledMap:
         self.generators: SharedGenerators | None = None
         #: The warnings to show before the first call.
         self.warnings: list[str] = []
+        #: Folders of other runs, by the name of a large buffer that each has. Writing adds to it.
+        self.elsewhere: dict[str, str] = {}
         self.surroundings = Surroundings(found, function, initializer[0])
         self.warnings += [
             f"{name} uses the variable {variable} ({size / 1e6:.0f} MB), which is stored with the "
@@ -136,7 +138,9 @@ class PickledMap:
 
     def write(self, folder: str, syncs: bool) -> None:
         with FolderArchive(folder, syncs, self.surroundings.may_hold_keys()) as archive:
+            archive.elsewhere = self.elsewhere
             self.write_to(archive)
+        self.elsewhere.update(dict.fromkeys(archive.files[1:], folder))
         self._pickled.update(folder=folder, files=archive.files)
 
     def write_to(self, archive: FolderArchive | MemoryArchive) -> None:

@@ -23,9 +23,12 @@ OF_CODE = ("initializer", "initargs")
 #: The options that ACME lacks. A parameter of the function with such a name takes precedence.
 OURS = frozenset([*NAMES, *OF_CODE]) - OF_ACME - OF_DETACH
 
-#: These would change what a call returns, or concern a single map.
-_OF_ONE_MAP = """n_inputs write_worker_results cleanup_threshold_days result_shape result_dtype
-    result_dims units dryrun setup_interactive stop_client""".split()
+#: The options that can hold for a series of calls, which the program has yet to make. The others
+#: would change what a call returns, or concern a single map.
+OF_SERIES = (OF_ACME | OURS).difference(
+    """n_inputs write_worker_results cleanup_threshold_days result_shape result_dtype result_dims
+    units dryrun setup_interactive stop_client""".split()
+)
 _OUTPUTS = {"single_file": "single", "write_pickle": "serialized", "pack": "packed"}
 #: Boolean options that are validated here, because Node does not receive them unchanged.
 _SWITCHES = ("write_worker_results", "setup_interactive", "dryrun", *_OUTPUTS)
@@ -60,9 +63,10 @@ def checked(options: dict[str, Any]) -> dict[str, Any]:
     return options
 
 
-def checked_for_series(options: dict[str, Any], whose: str, refused: Iterable[str]) -> dict[str, Any]:
-    """Checks options that hold for calls which the program has yet to make."""
-    refuse_unknown(options, (OF_ACME | OURS).difference(_OF_ONE_MAP, refused), whose)
+def checked_for_series(
+    options: dict[str, Any], whose: str, refused: Iterable[str] = ()
+) -> dict[str, Any]:
+    refuse_unknown(options, OF_SERIES.difference(refused), whose)
     if options.get("redo") not in (None, "doubtful"):
         raise TypeError(f'{whose} takes only redo="doubtful", and no call numbers')
     for name in filter(lambda one: callable(options.get(one)), PER_CALL):

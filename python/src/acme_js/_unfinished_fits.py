@@ -16,16 +16,15 @@ from acme_js._run import Run
 _calls = program("joblib_call")
 
 
-def values_of(pmap: ParallelMap, options: dict[str, Any]) -> list[Any]:
-    """Returns what the calls of a computed map of ``map_of`` return, after repeating those."""
-    results = list(pmap.results)
-    attempt = pmap._calls.columns[_calls.CONTEXT].values[0][-1]
-    positions = [at for at, one in enumerate(results) if _is_to_redo(one, attempt)]
-    if positions and options.get("output_dir"):
-        numbers = _call_numbers(pmap.run)
-        pmap.compute(**{**options, "redo": [numbers[at] for at in positions]})
-        results = list(pmap.results)
-    return _unmarked(results)
+def is_unfinished(pmap: ParallelMap, result: Any) -> bool:
+    """Whether a result of a map of ``map_of`` is from an earlier attempt that lacked memory."""
+    return _is_to_redo(result, pmap._calls.columns[_calls.CONTEXT].values[0][-1])
+
+
+def repeat(pmap: ParallelMap) -> None:
+    """Makes those calls of a computed map again."""
+    numbers = _call_numbers(pmap.run)
+    pmap.compute(redo=[numbers[at] for at, x in enumerate(pmap.results) if is_unfinished(pmap, x)])
 
 
 def _is_to_redo(result: Any, attempt: str) -> bool:
@@ -43,11 +42,12 @@ def _call_numbers(run: Run) -> list[int]:
     return [json.loads(line)["call"] for line in "".join(texts).split("\n") if line]
 
 
-def _unmarked(results: list[Any]) -> list[Any]:
+def unmarked(results: list[Any]) -> list[Any]:
     if count := sum(map(_is_marked, results)):
+        calls = f"{count} of {len(results)} calls" if len(results) > 1 else "a call"
         warn(
-            f"memory ran out in {count} of {len(results)} calls, which scikit-learn has scored as "
-            "failures: run the block again with a larger mem_per_call, and it repeats them"
+            f"memory ran out in {calls}, which scikit-learn has scored as NaN: run the block again "
+            "with a larger mem_per_call, and it repeats them"
         )
     return [one[_calls.VALUE] if _is_marked(one) else one for one in results]
 

@@ -75,11 +75,13 @@ class Contract(InFolder):
                 Parallel(-1)([delayed(fail)(np.arange(2))])
             self.assertEqual(raised.exception.args[0].tolist(), [0, 1])
             self.assertIn("raise OwnError(x)", str(raised.exception.__cause__))
-            with self.assertRaisesRegex(ValueError, "return_as='generator'.*use return_as"):
-                Parallel(-1, return_as="generator")([delayed(abs)(1)])
-            with mock.patch.object(acme_js.joblib, "CALLS_MAX", 10):
-                with self.assertRaisesRegex(ValueError, "at most 10 calls"):
+            with mock.patch.object(acme_js._joblib_stored, "CALLS_MAX", 10):
+                with block(output_dir="out"), self.assertRaisesRegex(ValueError, "at most 10"):
                     Parallel(-1)(map(delayed(abs), itertools.count()))
+            endless = Parallel(-1, return_as="generator")(map(delayed(abs), itertools.count()))
+            self.assertEqual(list(itertools.islice(endless, 3)), [0, 1, 2])
+            with self.assertWarnsRegex(UserWarning, "cancelled"):
+                endless.close()
             with self.assertRaises(ZeroDivisionError):
                 Parallel(-1)(delayed(abs)(1 / x) for x in (0, 1))
             with self.assertRaisesRegex(TypeError, "give output_dir to parallel_config"):

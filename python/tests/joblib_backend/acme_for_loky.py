@@ -10,12 +10,10 @@ os.environ["SLURM_CONF"] = os.devnull
 
 #: Why tests do not apply, and their names without `test_`.
 NOT_APPLICABLE = {
-    "generators are refused": """
-        parallel_timeout_fail_with_generator parallel_unordered_generator_returns_fastest_first
-        deadlock_with_generator multiple_generator_call multiple_generator_call_managed
-        multiple_generator_call_separated multiple_generator_call_separated_gc
+    "it expects the error with which loky replaces its pool": """
+        multiple_generator_call_separated_gc
     """,
-    "calls are collected before the first starts, so there are no batches to size": """
+    "the backend decides how far it reads ahead, and has no batches to size": """
         dispatch_multiprocessing backend_batch_statistics_reset
     """,
     "a multiprocessing.Manager accepts only the descendants of its process": """

@@ -3,12 +3,14 @@
 
 import { createInterface } from "node:readline";
 import {
+  arrangeStep,
   currentClient,
   endKeptJobs,
   keepWorkersWarm,
   makeObjectsFolder,
   type ObjectsFolder,
   storedFunctionIn,
+  undoMoves,
   variablesOfCalls,
 } from "@acme/client";
 import { ArgumentError, type PlaceRequest, type ServeRequest } from "@acme/protocol";
@@ -111,6 +113,10 @@ class Session {
         return this.growingMaps.grow(request, signal);
       case "endMaps":
         return this.growingMaps.end();
+      case "arrange":
+        return arrangeStep(request);
+      case "undoMoves":
+        return undoMoves(request.block, request.moves);
       case "stored":
         return storedFunctionIn(request);
       case "variables":
