@@ -19,7 +19,6 @@ const figures: Result["figures"] = {
   "from the shell (s)": { acme: spread(2), dask: spread(6), joblib: spread(3), node: spread(1) },
   "first map (s)": { acme: spread(2), joblib: spread(1) },
   "later map (s)": { acme: spread(0.2), dask: spread(0.3), joblib: spread(0.01) },
-  "later map in new processes (s)": { acme: spread(4) },
 };
 
 const table = tableOf({ systems: ["acme", "dask", "floor", "joblib", "node"], figures });

@@ -44,7 +44,6 @@ const onAcmesTerms = inBothLanguages(large, ", linked and not synced", acme, 1.5
 const [first, later] = ["first map (s)", "later map (s)"];
 const laterMap = "Python, a later map of 8 calls";
 const laterFits = "8 scikit-learn fits in a loop";
-const reusedFits = `${laterFits}, \`reuse_processes\``;
 
 const everyday: readonly Comparison[] = [
   ["`acme --version`", "version", fromShell, ["`node -e 0`", "node", fromShell], 1 / 1.5],
@@ -52,15 +51,9 @@ const everyday: readonly Comparison[] = [
   ["Python, 10,000 tiny results, `--pack`", "storage-packed", fromShell, joblib, 1],
   ["Python, the first map of 8 calls", "small-maps", first, [joblib[0], "joblib", first], 1 / 1.5],
   [laterMap, "small-maps", later, [joblib[0], "joblib", later]],
-  [
-    `${laterFits}, default options`,
-    "small-fits",
-    "later map in new processes (s)",
-    ["ACME", "dask", later],
-  ],
   [laterMap, "small-maps", later, ["ACME", "dask", later], 1],
-  [reusedFits, "small-fits", later, ["ACME", "dask", later], 2],
-  [reusedFits, "small-fits", later, [joblib[0], "joblib", later]],
+  [laterFits, "small-fits", later, ["ACME", "dask", later], 2],
+  [laterFits, "small-fits", later, [joblib[0], "joblib", later]],
   [
     "Python, 500 tiny results from the shell",
     "storage-tiny",

@@ -25,14 +25,14 @@ def fit(x: int) -> int:
     return int(round(model.coef_[0]))
 
 
-def with_joblib(work: Work, folder: str, _: bool) -> list[int]:
+def with_joblib(work: Work, folder: str) -> list[int]:
     from joblib import Memory, Parallel, delayed
 
     stored = Memory(folder, verbose=0).cache(work)
     return list(Parallel(2)(delayed(stored)(x) for x in INPUTS))
 
 
-def with_acme(work: Work, folder: str, _: bool) -> list[int]:
+def with_acme(work: Work, folder: str) -> list[int]:
     import h5py
     from acme import ParallelMap
 
@@ -42,11 +42,11 @@ def with_acme(work: Work, folder: str, _: bool) -> list[int]:
         return [file[f"comp_{x}/result_0"][()].item() for x in INPUTS]
 
 
-def with_acme_js(work: Work, folder: str, reuses_processes: bool) -> list[int]:
+def with_acme_js(work: Work, folder: str) -> list[int]:
     from acme_js import ParallelMap
 
     pmap = ParallelMap(work, INPUTS, output_dir=folder, verbose=False, n_workers=2)
-    pmap.compute(reuse_processes=reuses_processes)
+    pmap.compute()
     return list(pmap.results)
 
 
@@ -62,7 +62,7 @@ def main(loop: dict[str, Any]) -> None:
             from acme import local_cluster_setup
 
             local_cluster_setup(n_workers=2, interactive=False)
-        values = run_map(work, f"{folder}/{number}", loop.get("reusesProcesses", False))
+        values = run_map(work, f"{folder}/{number}")
         assert values == [2 * x for x in INPUTS]
         seconds.append(time.perf_counter() - start)
     figures = {"first": seconds[0], "later": statistics.median(seconds[1:])}

@@ -14,7 +14,6 @@ interface Loop {
   readonly work: "double" | "fit";
   readonly maps: number;
   readonly pauseSeconds: number;
-  readonly reusesProcesses?: true;
 }
 
 async function inOneProcess(repetition: Repetition, loop: Loop): Promise<Sample> {
@@ -52,18 +51,11 @@ export const smallMaps: readonly Workload[] = [
   {
     name: "small-fits",
     measures:
-      "the same without pauses, for a function that imports pandas and scikit-learn and fits a line. " +
-      "acme reuses processes",
+      "the same without pauses, for a function that imports pandas and scikit-learn and fits a line",
     others: ["dask", "joblib"],
     environment: "esi-acme-fits",
     insecure: true,
-    async run(repetition) {
-      const loop = { work: "fit", pauseSeconds: 0 } as const;
-      const reused = await inOneProcess(repetition, { ...loop, maps: 10, reusesProcesses: true });
-      if (!repetition.isOurs) return reused;
-      const fresh = await inOneProcess(repetition, { ...loop, maps: 3 });
-      return { ...reused, "later map in new processes (s)": fresh["later map (s)"]! };
-    },
+    run: (repetition) => inOneProcess(repetition, { work: "fit", maps: 10, pauseSeconds: 0 }),
   },
   {
     name: "one-call",

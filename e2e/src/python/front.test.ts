@@ -73,18 +73,24 @@ const reuse = onlyInCi(
   "test_a_file_that_an_earlier_map_has_read_counts_and_replaces_the_process",
 );
 
-it("reuses processes when asked", { timeout: 300_000 }, (context) =>
-  expectFrontTests(pythonFor(context), ...reuse),
+const sameCode = onlyInCi(
+  "test_same_code.SameCode",
+  "test_the_same_code_keeps_its_process_with_new_modules_and_seeds",
+  "test_an_edit_outdates_only_what_it_would_in_one_long_map",
+);
+
+it("reuses processes for the same code, and for any when asked", { timeout: 300_000 }, (context) =>
+  expectFrontTests(pythonFor(context), ...reuse, ...sameCode),
 );
 
 itInSoak(
   "process reuse handles pools, extensions and open files",
   { timeout: 600_000 },
-  (context) => expectFrontTests(pythonFor(context), "test_reuse.SpecialCases", "test_reuse.Hint"),
+  (context) => expectFrontTests(pythonFor(context), "test_reuse.SpecialCases", "test_same_code.OnSharedWorkers"),
 );
 
 itInSoak("process reuse changes no result in 200 random steps", { timeout: 1_800_000 }, (context) =>
-  expectFrontTests(pythonFor(context), "test_reuse_sequence", "test_reuse.Memory"),
+  expectFrontTests(pythonFor(context), "test_reuse_sequence", "test_reuse.Memory", "test_reuse.MemoryByDefault"),
 );
 
 it("works as a joblib backend", { timeout: 300_000 }, (context) =>

@@ -18,8 +18,8 @@ export const clientSettings: readonly Setting[] = [
   ],
   [
     "map.reuse-processes",
-    "`false`",
-    "Whether maps [reuse Python processes](python-processes.md#reusing-processes), unless they say otherwise.",
+    "none",
+    "Whether maps [reuse Python processes](python-processes.md#reusing-processes), unless they say otherwise. If not set, those with the same code do.",
   ],
   [
     "distributed.dashboard.link",

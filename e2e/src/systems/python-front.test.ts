@@ -20,7 +20,7 @@ const packages = ["cloudpickle", "joblib", "numpy", "pandas", "xarray"];
 /** The rest of these files takes minutes, and runs once in `python-here` or in the soak. */
 const shortParts: Readonly<Record<string, readonly string[]>> = {
   test_warm: ["test_warm.Warm"],
-  test_reuse: ["test_reuse.Reuse", "test_reuse.SpecialCases", "test_reuse.Hint"],
+  test_reuse: ["test_reuse.Reuse", "test_reuse.SpecialCases"],
   test_reuse_sequence: [],
 };
 

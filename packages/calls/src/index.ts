@@ -87,8 +87,8 @@ export { UserFiles } from "./observe/user-files.js";
 export { isSecret, isUsersVariable, variableState } from "./observe/variables.js";
 export { callAttachedPython } from "./python/attached-python.js";
 export type { PythonResult } from "./python/python-result.js";
-export { callEnvironment, type PythonSpec, type SpareSpec } from "./python/python-spec.js";
-export { callPython, renewPython, startPython } from "./python/run-python.js";
+export { anyCode, callEnvironment, type PythonSpec, type SpareSpec } from "./python/python-spec.js";
+export { callPython, endPythonMap, startPython, startSparePython } from "./python/run-python.js";
 export { seed31Of, seedOf } from "./seeds.js";
 export {
   type CallStarts,

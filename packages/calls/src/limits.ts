@@ -35,7 +35,11 @@ export const pythonProcessLimits = Object.freeze({
   /** An idle process exits after this long. A thread keeps up to `idlePerThread` of them, for maps that alternate. */
   idleMs: 10_000,
   idlePerThread: 2,
-  /** How long a process of a map that reuses processes waits for the next map. */
+  /** It keeps this many if they hold no GPU, and together use at most `keptShare` of a call's memory. */
+  smallIdlePerThread: 8,
+  /** How many maps a thread remembers having served. */
+  knownMaps: 64,
+  /** How long a kept process waits for the next map. */
   keptMs: 300_000,
   /**
    * Such a process is replaced if it still uses this fraction of the memory allowed per call, or if it has

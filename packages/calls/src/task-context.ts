@@ -47,6 +47,8 @@ export interface ProgramContext extends TaskContext {
   setUpMs?: number;
   /** Set if the call may have failed because of earlier calls of its process, and must be restarted in a new one. */
   needsNewProcess?: boolean;
+  /** Set if that is because the process has repeated an import or a set-up of an earlier map. */
+  cannotRepeat?: boolean;
   /** The call's duration as measured by Python, which may have run it ahead of the task. */
   pythonMs?: number;
   /** The categories of the Python warnings that the call showed. */

@@ -179,8 +179,6 @@ export type ServeEvent =
       readonly failed: number;
       /** How many of the successful calls had their results before this map began. */
       readonly resumed?: number | undefined;
-      /** The longest time that a call has waited for the imports of large packages. */
-      readonly importMs?: number | undefined;
       readonly firstFailure?: string | undefined;
       readonly dashboard?: string | undefined;
       /** How to reach the dashboard, or what a detached run waits for. */

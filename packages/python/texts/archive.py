@@ -12,6 +12,7 @@ Reading them also fills ``__main__``. ``docs/reference/serve.md`` describes the 
 from __future__ import annotations
 
 import ast
+import contextlib
 import gc
 import importlib.machinery
 import io
@@ -117,7 +118,7 @@ class Archive:
         for filename, lines in json.loads(self.entries.read("sources")).items():
             linecache.cache[filename] = (0, None, lines, filename)
 
-    def initialize(self) -> None:
+    def initialize(self, setting_up: Any = contextlib.nullcontext) -> None:
         """Creates the ``__main__`` from which every call of this process starts."""
         if not self._has_layers:
             return
@@ -127,10 +128,12 @@ class Archive:
         self._process = _Layer(self.entries, "process")
         self.entries.maps.clear()
         initializer, args, *steps = self._process.value
-        for step in steps:
-            set_up.repeat(*step)
-        if initializer is not None:
-            initializer(*args)
+        if steps or initializer is not None:
+            with setting_up():
+                for step in steps:
+                    set_up.repeat(*step)
+                if initializer is not None:
+                    initializer(*args)
         self.variables = dict(vars(self._main))
 
     def load(self, references: Mapping[str, str]) -> tuple[Any, dict[str, Any]]:

@@ -16,7 +16,7 @@ from collections.abc import Callable, Sequence
 from importlib.machinery import ModuleSpec
 from typing import Any
 
-from . import search_path
+from . import search_path, versions
 
 
 class StoredModules:
@@ -116,6 +116,30 @@ class StoredModules:
             spec.origin = path
             spec.has_location = True
         return spec
+
+
+def around_import(name: str, begin: Callable[[], Callable[[], None]]) -> None:
+    """For a listener: calls ``begin``, and its result once the module has been executed.
+
+    Does nothing for a module that is executed without an import.
+    """
+    spec: Any = versions.members_of(sys.modules.get(name)).get("__spec__")
+    if type(spec) in (ModuleSpec, _NotifyingSpec) and getattr(spec, "_initializing", False):
+        vars(spec).setdefault("on_end", []).append(begin())
+        spec.__class__ = _NotifyingSpec
+
+
+class _NotifyingSpec(ModuleSpec):
+    """Tells when its module has been executed. Wrapping the loader would put a frame between the
+    module and its importer, and warnings would then name the wrong line.
+    """
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        super().__setattr__(name, value)
+        if name == "_initializing":
+            super().__setattr__("__class__", ModuleSpec)
+            for end in vars(self).pop("on_end"):
+                end()
 
 
 def _compiled(text: str, path: str) -> types.CodeType:

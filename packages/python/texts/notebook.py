@@ -19,8 +19,8 @@ from .streams import Streams
 class Function:
     """Unpickles the function and arguments for each call, so calls cannot affect each other."""
 
-    def __init__(self, spec: dict[str, Any], streams: Streams) -> None:
-        self._streams = streams
+    def __init__(self, spec: dict[str, Any], streams: Streams, setting_up: Any) -> None:
+        self._streams, self._setting_up = streams, setting_up
         self._spec = spec["pickled"]
         self._name = spec["name"]
         #: The kernel's cell labels, such as ``Cell In[3]``, by file name.
@@ -47,7 +47,7 @@ class Function:
             after_import(name, self._apply_settings)
         for name in {one.rpartition(".")[0] for one in self._spec.get("modules", ())} - {""}:
             after_import(name, self._offer_submodules)
-        self._archive.initialize()
+        self._archive.initialize(self._setting_up)
         self._streams.initialized = self._archive.variables
         self._archive.load({})
         # Reapply the kernel's settings, since importing user modules may have changed them. Skip

@@ -46,6 +46,8 @@ class Observer:
         self.is_child = False
         #: Also receives each record, at once.
         self.copy_to: Callable[[Record], None] | None = None
+        #: Receives each file of a library that is opened for reading. These get no records.
+        self.on_library_read: Callable[[str], None] = lambda _path: None
         self.caches = Caches(places)
         self.variables = environment.VariableReads(places, self.note)
         self.code_uses = code_use.CodeUses(self.note, lambda: self.is_child)
@@ -82,6 +84,8 @@ class Observer:
         path = self._absolute(given) if reads or not self.has_library else ""
         is_library = self.places.is_plainly_library if self.has_library else self.places.is_library
         if not path or is_library(path):
+            if path and reads:
+                self.on_library_read(path)
             return function(*args, **keywords)
         if self.has_library:
             result = function(*args, **keywords)

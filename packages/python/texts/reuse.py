@@ -4,6 +4,9 @@ The next map keeps the installed packages, and gets everything else anew: ``__ma
 modules, the seeds of the global generators, the working directory, ``sys.path``, and what
 ``user_changes.py`` undoes. Whatever cannot be reset is a reason to replace the process. The worker
 checks the data files, the memory and the GPUs; see ``kept-process.ts``.
+
+Unless the user has asked for reuse, it is strict: nothing may outlive its map (``leftovers.py``),
+and the set-up must have the same effect as in a new process (``repeats.py``).
 """
 
 from __future__ import annotations
@@ -19,10 +22,14 @@ import os
 import random
 import sys
 import types
+import typing
+import weakref
 from collections.abc import Iterator
 from typing import Any
 
 from . import modules, pools, set_up, versions
+from .leftovers import Leftovers
+from .repeats import Repeats
 from .spare import stamp
 from .user_changes import SettingsWatch, UserChanges, is_called_by_package, is_in_package
 
@@ -30,11 +37,19 @@ from .user_changes import SettingsWatch, UserChanges, is_called_by_package, is_i
 NUMBA_SEED_BYTES = 624 * 4
 
 
+class _Marker:
+    """Stands for the variables of a module, since a dict can have no weak reference."""
+
+
 class Reuse:
     """Create it before the first map changes ``sys.path``."""
 
-    def __init__(self, spec: dict[str, Any], finder: modules.StoredModules, places: Any) -> None:
-        self._finder, self._places = finder, places
+    def __init__(self, spec: dict[str, Any], finder: modules.StoredModules, observer: Any) -> None:
+        self._finder, self._places = finder, observer.places
+        #: Whether the current map has reuse by default, and not by the user's choice.
+        self.is_strict = False
+        self.repeats = Repeats()
+        self._leftovers = Leftovers(self._places)
         self._setup = _setup_of(spec)
         self._folder = os.getcwd()
         self._folder_inode = os.stat(".").st_ino
@@ -58,9 +73,20 @@ class Reuse:
         # Modules that were loaded without the import hooks, such as `sitecustomize`, stay too.
         self._add_installed(dict(sys.modules))
         finder.listeners.append(self._note_code)
+        observer.on_library_read = self._add_stamp
 
     def note_load(self) -> None:
+        self.repeats.confirm()
         self._settings = SettingsWatch()
+
+    @contextlib.contextmanager
+    def setting_up(self) -> Iterator[None]:
+        """Surrounds the set-up of libraries and the initializer."""
+        is_checked = self.is_strict and self._has_served
+        end = self.repeats.begin(set_up.FILENAME, self._installed) if is_checked else None
+        yield
+        if end is not None:
+            end()
 
     def note_imports(self) -> None:
         """Records the versions of the packages that the last request has imported."""
@@ -78,32 +104,62 @@ class Reuse:
                 return True
             entry = entry.tb_next
         # A library may refuse to register a name twice.
-        return self._has_served and isinstance(error, set_up.SetUpError)
+        is_refused = self._has_served and isinstance(error, set_up.SetUpError)
+        return is_refused or self.repeats.has_failed
 
-    def reset(self, spec: dict[str, Any], imported: dict[str, str | None]) -> str | None:
-        """Unloads the last map. Returns why the process cannot serve the next, if it cannot.
+    def unload(self, imported: dict[str, str | None]) -> str | None:
+        """Unloads the last map. Returns why the process can serve no other, if it cannot.
 
         ``imported`` has the hash of each module of the user's by path, or None if it was stored.
         """
-        if _inode_of(self._folder) != self._folder_inode:
-            return "the working directory has changed"
-        os.chdir(self._folder)
         self._module_count = 0
         self.note_imports()
-        # The next function may be an edit of the last one, which no longer makes this setting.
-        if library := self._settings.close():
-            return f"a call has changed a setting of {library}"
-        reason = self._changed_setup(spec) or self._changed_module(spec, imported)
-        if reason is not None:
+        self.repeats.end_map()
+        if reason := self._lasting_change(imported):
             return reason
         self._imported_before.update(imported)
         self._has_served = True
+        markers = self._mark_modules() if self.is_strict else {}
         with self._collecting_garbage():
             self._unload()
+        if held := [name for name, marker in markers.items() if marker() is not None]:
+            return f"a library holds on to code of your module {min(held)}"
+        return self._leftovers.held_lock() if self.is_strict else None
+
+    def reset(self, spec: dict[str, Any], imported: dict[str, str | None]) -> str | None:
+        """Follows ``unload``. Returns why the process cannot serve this map, if it cannot."""
+        if _inode_of(self._folder) != self._folder_inode:
+            return "the working directory has changed"
+        os.chdir(self._folder)
+        if reason := self._changed_setup(spec) or self._changed_module(spec, imported):
+            return reason
         if self._has_outdated_pool(spec, imported):
             return "it has a process pool, which holds the last map's code"
+        importlib.invalidate_caches()
         _seed_generators()
         return None
+
+    def _lasting_change(self, imported: dict[str, str | None]) -> str | None:
+        # The next function may be an edit of the last one, which no longer makes this setting.
+        if library := self._settings.close():
+            return f"a call has changed a setting of {library}"
+        if self._held is not None:
+            return f"an installed package has imported your module {self._held}"
+        compiled = [name for name, one in self._new_modules().items() if _is_compiled(one)]
+        if compiled and imported:
+            return f"your compiled module {compiled[0]} may refer to your other modules"
+        return self._leftovers.unfinished_work() if self.is_strict else None
+
+    def _mark_modules(self) -> dict[str, weakref.ref[_Marker]]:
+        """A marker lives as long as any function of its module, such as a patch of a library."""
+        markers = {}
+        for name, module in self._new_modules().items():
+            if isinstance(module, types.ModuleType) and not _is_compiled(module):
+                markers[name] = weakref.ref(vars(module).setdefault("__acme__", _Marker()))
+        # `typing` caches hints such as `Optional[Model]`.
+        for clear in getattr(typing, "_cleanups", ()) if markers else ():
+            clear()
+        return markers
 
     def _new_modules(self) -> dict[str, Any]:
         loaded = sys.modules.copy()
@@ -111,8 +167,12 @@ class Reuse:
 
     def _add_installed(self, installed: dict[str, Any]) -> None:
         self._installed.update(installed)
-        files = filter(None, map(_file_of, installed.values()))
-        self._stamps.update({one: stamp(one) for one in files if one not in self._stamps})
+        for path in filter(None, map(_file_of, installed.values())):
+            self._add_stamp(path)
+
+    def _add_stamp(self, path: str) -> None:
+        if path not in self._stamps:
+            self._stamps[path] = stamp(path)
 
     def _is_users(self, module: Any) -> bool:
         if path := _file_of(module):
@@ -130,12 +190,6 @@ class Reuse:
         return None if is_same else "an installed package has changed"
 
     def _changed_module(self, spec: dict[str, Any], imported: dict[str, str | None]) -> str | None:
-        if self._held is not None:
-            return f"an installed package has imported your module {self._held}"
-        users = self._new_modules()
-        compiled = [name for name, one in users.items() if _is_compiled(one)]
-        if compiled and imported:
-            return f"your compiled module {compiled[0]} may refer to your other modules"
         texts = {**spec.get("texts", {})}
         if "path" in spec:
             texts[spec["path"]] = spec["text"]
@@ -160,7 +214,6 @@ class Reuse:
         # Some packages add a folder of their own, from which they import later.
         added = [one for one in sys.path if one not in self._path and is_in_package(str(one))]
         sys.path[:] = self._path + added
-        importlib.invalidate_caches()
         self._changes.undo()
 
     def _has_outdated_pool(self, spec: dict[str, Any], imported: dict[str, str | None]) -> bool:
@@ -199,6 +252,8 @@ class Reuse:
             self._users_names.add(name.partition(".")[0])
             if is_called_by_package():
                 self._held = name
+            if self.is_strict and code.co_filename in self._imported_before:
+                modules.around_import(name, lambda: self.repeats.begin(name, self._installed))
         elif any(one.partition(".")[0] in self._users_names for one in code.co_names):
             names = self._users_names.intersection(_absolute_imports(code))
             self._held = min(names, default=self._held)

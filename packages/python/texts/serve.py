@@ -4,7 +4,7 @@ It needs only the standard library. ``call-process.ts`` sends these requests:
 
     prepare, suits   only to a spare process, which starts before its function is known
     load             the function, once for each map
-    reset            between two maps, if both reuse processes
+    unload, reset    after a map and before the next, if the process is kept
     call             a batch of calls, each of which is answered separately
 """
 
@@ -42,7 +42,6 @@ from . import (
     tracebacks,
 )
 from .ending import TERMINATED, Ending
-from .import_time import ImportTime
 from .spare import Spare
 from .streams import Streams
 from .warned import Warned
@@ -139,7 +138,6 @@ class Answers:
             if may_debug and os.getpid() == self._pid:
                 debugger.post_mortem(error, OWN_FILES)
         head["warned"] = (calls.warned and calls.warned.take()) or None
-        head["importMs"] = calls.import_time.take()
         if calls.reuse:
             calls.reuse.note_imports()
         self._flush()
@@ -161,7 +159,6 @@ class Calls:
         self.warned: Any = None
         #: Set if this process may serve further maps.
         self.reuse: Any = None
-        self.import_time = ImportTime()
         self._function: Any = None
         #: The function, if it comes from a notebook.
         self.notebook: Any = None
@@ -170,7 +167,6 @@ class Calls:
         self.holds_arrays = False
         self._ending = ending
         self._finder = modules.StoredModules({}, {})
-        self._finder.listeners.append(self.import_time.note)
         self._finder.listeners.append(lambda *code: self.streams and self.streams.note_code(*code))
         self._observer: Any = None
         #: A duplicate of stderr for markers, since a call may redirect the original.
@@ -231,23 +227,29 @@ class Calls:
         is_separate = not os.path.sameopenfile(self._output, self._answers)
         return is_separate and stat.S_ISSOCK(os.fstat(self._output).st_mode)
 
-    def reset(self, spec: dict[str, Any]) -> str | None:
-        """Unloads the function. Returns why this process cannot load the next one, if it cannot."""
+    def unload(self, _: dict[str, Any]) -> str | None:
+        """Drops the function. Returns why this process must end with its map, if it must."""
         if self.notebook is not None:
             self.notebook.close()
         self.warned.close()
         self._function = self.notebook = self.streams = self.warned = None
         self._pickles = []
+        reason: str | None = self.reuse.unload(self.reports.modules)
+        return reason
+
+    def reset(self, spec: dict[str, Any]) -> str | None:
+        """Returns why this process cannot load the next function, if it cannot."""
         reason: str | None = self.reuse.reset(spec, self.reports.modules)
         return reason
 
     def _set_up_imports(self, spec: dict[str, Any]) -> str:
         """Returns the name of the function's module."""
         self._observe(spec)
-        if spec.get("isKept") and self.reuse is None:
+        if "keptFor" in spec:
             from .reuse import Reuse
 
-            self.reuse = Reuse(spec, self._finder, self._observer.places)
+            self.reuse = self.reuse or Reuse(spec, self._finder, self._observer)
+            self.reuse.is_strict = spec["keptFor"] == "same code"
         module, stored = modules.prepare(spec)
         command_line = spec.get("commandLine", {})
         sys.argv = [command_line.get("script", sys.argv[0]), *command_line.get("args", ())]
@@ -260,7 +262,8 @@ class Calls:
         if "pickled" in spec:
             from . import notebook, pickled, pickler
 
-            self.notebook = notebook.Function(spec, self.streams)
+            setting_up = self.reuse.setting_up if self.reuse else contextlib.nullcontext
+            self.notebook = notebook.Function(spec, self.streams, setting_up)
             stored = pickled.Results(results, pickler.dumps, spec.get("rank")).stored
         else:
             stored = results.stored
@@ -306,6 +309,9 @@ class Calls:
         streams = self.streams.calling(lambda: self._key(head, pickles, values))
         with _awaiting_signal(self._ending), streams, self.warned.watching():
             value = self._function.call(*values[:count], **keywords)
+        if self.reuse is not None:
+            # A bare `except` may have caught the error of a repeated import.
+            self.reuse.repeats.confirm()
         return self._stored(value, self._form)
 
     def _key(self, head: dict[str, Any], pickles: list[Sequence[bytes]], values: list[Any]) -> str:

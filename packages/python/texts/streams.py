@@ -12,10 +12,9 @@ import functools
 import pickle
 import types
 from collections.abc import Callable, Iterable, Iterator
-from importlib.machinery import ModuleSpec
 from typing import Any, NamedTuple
 
-from . import draws, generators
+from . import draws, generators, modules
 
 #: The module and variable of each global generator.
 GLOBAL_GENERATORS = (
@@ -70,11 +69,8 @@ class Streams:
         if not is_users or not self._is_on:
             return
         self._names.update(_names_in_functions(code))
-        spec = generators.loaded(name, "__spec__")
-        is_ordinary = type(spec) is ModuleSpec and getattr(spec, "_initializing", False)
-        if self._key is not None and not self._is_importing and is_ordinary:
-            spec.on_end = self._begin_import()
-            spec.__class__ = _NotifyingSpec
+        if self._key is not None and not self._is_importing:
+            modules.around_import(name, self._begin_import)
 
     @contextlib.contextmanager
     def calling(self, key: Callable[[], str]) -> Iterator[None]:
@@ -189,18 +185,6 @@ class _Clones:
             return pickle.loads(pickle.dumps(generator))
         parent = self._cloned[id(generator)] = self._started[id(generator)][0]
         return pickle.loads(parent.original or b"")
-
-
-class _NotifyingSpec(ModuleSpec):
-    """Tells when its module has been executed. Wrapping the loader would put a frame between the
-    module and its importer, and warnings would then name the wrong line.
-    """
-
-    def __setattr__(self, name: str, value: Any) -> None:
-        super().__setattr__(name, value)
-        if name == "_initializing":
-            super().__setattr__("__class__", ModuleSpec)
-            vars(self).pop("on_end")()
 
 
 def _pickled(generator: Any) -> bytes | None:

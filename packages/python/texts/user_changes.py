@@ -21,7 +21,10 @@ from .places import OWN_FOLDER, PACKAGE_FOLDER
 
 _STANDARD_LIBRARY = (os.path.dirname(os.__file__), "<frozen ")
 #: The files whose functions run between an importer or a setter and its caller.
-_HOOK_FILES = (__file__, environment.__file__, modules.__file__, f"{OWN_FOLDER}/reuse.py")
+_HOOK_FILES = (
+    *(__file__, environment.__file__, modules.__file__),
+    *(f"{OWN_FOLDER}/{name}.py" for name in ("reuse", "leftovers")),
+)
 
 
 class UserChanges:
@@ -30,9 +33,9 @@ class UserChanges:
         self._environment = dict(os.environ)
         self._filters: set[tuple[Any, ...]] = set()
         self._handlers: list[tuple[Any, Any]] = []
-        _call_after(os, "putenv", self._note_variable)
-        _call_after(os, "unsetenv", self._note_variable)
-        _call_after(warnings, "_add_filter", self._note_filter)
+        call_after(os, "putenv", self._note_variable)
+        call_after(os, "unsetenv", self._note_variable)
+        call_after(warnings, "_add_filter", self._note_filter)
         after_import("logging", self._watch_logging)
 
     def undo(self) -> None:
@@ -49,7 +52,7 @@ class UserChanges:
     def _watch_logging(self, logging: Any) -> None:
         # A module of the user's may have that name.
         with contextlib.suppress(AttributeError):
-            _call_after(logging.Logger, "addHandler", self._note_handler)
+            call_after(logging.Logger, "addHandler", self._note_handler)
 
     def _note_variable(self, name: Any, *value: Any) -> None:
         if is_called_by_package():
@@ -74,12 +77,12 @@ class SettingsWatch:
             after_import(name, self._record)
 
     def _record(self, module: types.ModuleType) -> None:
-        self._before[module.__name__] = _settings_of(module.__name__)
+        self._before[module.__name__] = settings_of(module.__name__)
 
     def close(self) -> str | None:
         """Returns a library whose settings the calls have changed, if there is one."""
         remove_callbacks(self)
-        return next((k for k, before in self._before.items() if _settings_of(k) != before), None)
+        return next((k for k, before in self._before.items() if settings_of(k) != before), None)
 
 
 def is_called_by_package() -> bool:
@@ -103,7 +106,7 @@ def is_in_package(path: str) -> bool:
     return PACKAGE_FOLDER.search(f"{path}/") is not None
 
 
-def _settings_of(name: str) -> settings.Values:
+def settings_of(name: str) -> settings.Values:
     """The settings that can affect results or plots. Empty for a version that has other ones."""
     library = settings.LIBRARIES[name]
     with contextlib.suppress(Exception):
@@ -113,7 +116,7 @@ def _settings_of(name: str) -> settings.Values:
     return {}
 
 
-def _call_after(owner: Any, name: str, note: Callable[..., None]) -> None:
+def call_after(owner: Any, name: str, note: Callable[..., None]) -> None:
     original = getattr(owner, name)
 
     @functools.wraps(original)

@@ -34,14 +34,15 @@ export interface RunningTask {
    * Registers a process that outlives the task. Before a clean shutdown, the executor calls `end` and waits
    * up to `ms` for the process to exit.
    *
+   * @param end - with `mayStay`, only the process's map has ended; resolves once it has exited or is to stay
    * @returns a function to call when the process has exited, for any reason
    */
-  beforeExecutorEnds?(end: () => unknown, ms: number): () => void;
+  beforeExecutorEnds?(end: (mayStay: boolean) => unknown, ms: number): () => void;
   /**
    * Stops the registered processes of all the worker's executors and waits for them. No other task may be
-   * using them.
+   * using them, unless `mayStay` leaves the decision to each process.
    */
-  endKeptProcesses?(): Promise<void>;
+  endKeptProcesses?(mayStay: boolean): Promise<void>;
   /** Makes the worker start no further task, and exit when its running tasks have ended. */
   retireWorker?(): void;
   /** Frees the slot for other tasks while this task continues, for example to wait for them. */

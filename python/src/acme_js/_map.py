@@ -8,11 +8,10 @@ import operator
 import os
 import random
 import sys
-import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from acme_js import _clusters, _pool, _reuse_hint
+from acme_js import _clusters, _pool
 from acme_js._arguments import Calls, Column, parameters_of
 from acme_js._config import Config, config_of
 from acme_js._connection import Connection, Event
@@ -313,7 +312,6 @@ class ParallelMap:
         """Sends the map. ``given`` has the Python options, and ``options`` those for Node."""
         shows_progress = options.get("progress", True) and options.get("verbose") is not False
         self._warn_if_redefined()
-        start = time.perf_counter()
         # Connect first, so that Node starts while NumPy is imported and fingerprints are computed.
         with contextlib.ExitStack() as ending:
             if options.get("stopClient") is True:
@@ -363,9 +361,6 @@ class ParallelMap:
                         display.log(f"acme: interrupted; {self._what_resumes(run)} resumes it\n")
                 raise
             self._run = run and run._pinned(connection)
-            if "reuse_processes" not in given:
-                import_seconds = display.progress.get("importMs", 0) / 1000
-                _reuse_hint.note_map(import_seconds, time.perf_counter() - start)
             return answer
 
     def _what_resumes(self, run: Run) -> str:

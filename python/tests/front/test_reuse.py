@@ -297,29 +297,9 @@ class SpecialCases(WithLibrary):
         until(lambda: not os.path.exists(f"/proc/{processes[0]}"))
 
 
-class Hint(WithLibrary):
-    def test_it_is_printed_once_when_maps_are_mostly_imports(self):
-        def slow(_):
-            import large  # noqa: F401
-
-        text = """
-            import sys, time, types
-            sys.modules.update({f"part_{n}": types.ModuleType("part") for n in range(500)})
-            for n in range(20):
-                time.sleep(0.1)
-                __import__(f"step_{n}")
-        """
-        Path("site-packages/large.py").write_text(textwrap.dedent(text))
-        for number in range(20):
-            Path(f"site-packages/step_{number}.py").touch()
-        results(pid, reuse_processes=False)
-        with contextlib.redirect_stderr(io.StringIO()) as output:
-            for _ in range(4):
-                ParallelMap(slow, [0], local=True, n_workers=os.cpu_count()).compute(verbose=False)
-        self.assertRegex(output.getvalue(), r"\Aacme: imports took .* reuse_processes=True .*\n\Z")
-
-
 class Memory(WithLibrary):
+    reuses = True
+
     def test_memory_and_descriptors_are_level_over_a_thousand_maps(self):
         """It begins after as many, which fill the workers' cache of loaded functions."""
 
@@ -344,7 +324,7 @@ class Memory(WithLibrary):
         processes, samples = set(), []
         for number in range(2000):
             pmap = ParallelMap(fit, [number, 1], Model(), output_dir=f"out/{number}", local=True)
-            pmap.compute(n_workers=1, reuse_processes=True, verbose=False)
+            pmap.compute(n_workers=1, reuse_processes=self.reuses, verbose=False)
             processes.update(process for process, _ in pmap.results)
             self.assertEqual(pmap.results[0][1], 2 * number)
             samples += [usage()] if number % 20 == 19 else []
@@ -356,6 +336,10 @@ class Memory(WithLibrary):
             print(f"{name}: {before} kB, then {after} kB", file=sys.stderr)
             self.assertLess(after, growth * before)
         self.assertLessEqual(min(one for _, one in late), min(one for _, one in early))
+
+
+class MemoryByDefault(Memory):
+    reuses = None
 
 
 def total(sizes):

@@ -1,4 +1,4 @@
-"""Two kernels take the same random steps, one with reuse_processes and one without."""
+"""Three kernels take the same random steps, one for each value of reuse_processes."""
 
 import contextlib
 import importlib
@@ -55,6 +55,7 @@ def atlas():
 class Kernel:
     def __init__(self, reuses):
         self.reuses, self.random = reuses, random.Random(SEED)
+        self.last = "variable"
         self.scope = vars(sys.modules["__main__"])
         exec("import os, subprocess, time; RATE = 1", self.scope)
         # A shell's background job ignores interrupts.
@@ -120,7 +121,8 @@ class Kernel:
             os.remove("hold")
 
     def map(self):
-        name = self.random.choice(list(CELLS))
+        # By default only a map of the same function reuses a process.
+        name = self.last = self.random.choice([*CELLS, *[self.last] * 2 * len(CELLS)])
         inputs = SUBJECTS[: self.random.choice([4, 5, 5])]
         options = {"output_dir": f"out/{name}", "update": True}
         # A changed environment variable outdates no stored result, so it needs a new run.
@@ -152,8 +154,13 @@ def trace(reuses):
 
 class Sequence(unittest.TestCase):
     def test_reuse_gives_the_same_results_and_recomputes_at_least_the_same_calls(self):
-        reused, fresh = trace(True), trace(False)
-        self.assertEqual(len({one["step"] for one in reused}), 9)
+        fresh = trace(False)
+        self.assertEqual(len({one["step"] for one in fresh}), 9)
+        for reuses, new_share in (None, 0.9), (True, 0.5):
+            with self.subTest(reuses=reuses):
+                self.compare(trace(reuses), fresh, new_share)
+
+    def compare(self, reused, fresh, new_share):
         for at, (ours, theirs) in enumerate(zip(reused, fresh, strict=True)):
             with self.subTest(at=at, name=ours.get("name")):
                 self.assertEqual(ours.get("values"), theirs.get("values"))
@@ -162,4 +169,4 @@ class Sequence(unittest.TestCase):
         processes = {pid for one in maps for pid in one["processes"]}
         counts = [sum(len(one.get("calls", ())) for one in steps) for steps in (reused, fresh)]
         print(f"{len(maps)} maps in {len(processes)} processes; calls: {counts}", file=sys.stderr)
-        self.assertLess(len(processes), len(maps) / 2)
+        self.assertLess(len(processes), new_share * len(maps))

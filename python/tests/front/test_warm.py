@@ -1,4 +1,4 @@
-"""Local workers stay between maps, and yet no map sees the state of an earlier one."""
+"""Local workers stay between maps, and yet no map with new processes sees the state of an earlier one."""
 
 import concurrent.futures
 import contextlib
@@ -27,7 +27,8 @@ Path = pathlib.Path
 
 
 def results(function, inputs=(0,), **options):
-    pmap = ParallelMap(function, inputs, **{"local": True, "n_workers": 1, **options})
+    options = {"local": True, "n_workers": 1, "reuse_processes": False, **options}
+    pmap = ParallelMap(function, inputs, **options)
     pmap.compute(verbose=False)
     return list(pmap.results)
 
@@ -57,9 +58,9 @@ def with_command(words):
     return [one for one in descendants(os.getpid()) if words in read(f"/proc/{one}/cmdline")]
 
 
-def spare():
-    """Waits until it has done its imports."""
-    [pid] = until(lambda: with_command("acme-python.py\0calls"))
+def spare(*others):
+    """Waits until it has done its imports. ``others`` are the kept processes."""
+    [pid] = until(lambda: set(with_command("acme-python.py\0calls")) - set(others))
     until(lambda: "numpy" in read(f"/proc/{pid}/maps") and ") S " in read(f"/proc/{pid}/stat"))
     return pid
 
@@ -190,7 +191,8 @@ class Warm(InFolder):
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
         with subprocess.Popen([sys.executable, "-c", program], **pipes) as kernel:
             kernel.stdout.read(1)
-            helpers = {spare(), *descendants(kernel.pid)}
+            until(lambda: len(with_command("acme-python.py\0calls")) == 2)
+            helpers = set(descendants(kernel.pid))
             self.assertEqual(len(with_command("worker-process")), 1)
             kernel.send_signal(signal.SIGKILL)
         until(lambda: not any(read(f"/proc/{one}/cmdline") for one in helpers))
@@ -202,7 +204,7 @@ class Idle(InFolder):
             tasks = (Path(f"/proc/{pid}/task").iterdir() for pid in descendants(os.getpid()))
             return sum(int(read(x / "schedstat").split()[0]) for one in tasks for x in one) / 1e9
 
-        results(abs, range(8), n_workers=2)
+        results(abs, range(8), n_workers=2, reuse_processes=None)
         time.sleep(20)
         before = seconds()
         # V8 compacts each heap once it is idle, at a time of its choice. Together that takes

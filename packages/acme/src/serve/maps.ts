@@ -117,7 +117,7 @@ async function compute(pmap: AnyMap, options: ComputeMapOptions, answers: Answer
 }
 
 function toProgressEvent({ report, dashboard }: MapRun<unknown, Output>): ServeEvent {
-  const { total, done, failed, resumed, failures, importMs } = report;
+  const { total, done, failed, resumed, failures } = report;
   const [firstFailure] = failures;
   const text =
     firstFailure &&
@@ -128,7 +128,6 @@ function toProgressEvent({ report, dashboard }: MapRun<unknown, Output>): ServeE
     done,
     failed,
     resumed,
-    importMs,
     firstFailure: text && shortenEnd(text, commandLimits.errorChars),
     dashboard: dashboard?.link,
     note: (dashboard && getTunnelHint(dashboard)) ?? undefined,

@@ -41,13 +41,21 @@ const pythonProcesses = new WeakMap<object, ProcessWatch>();
 /** What this thread's JavaScript has used in all its maps. */
 let executor: { readonly process: ProcessWatch; readonly reads: ProcessReads } | undefined;
 
+interface WatchedTask {
+  readonly isJavaScript: boolean;
+  /** The arguments that all calls of the map have. */
+  readonly sharedArgs?: readonly unknown[];
+}
+
 /** Collects the observations of one task's calls. */
 export class TaskWatch {
   readonly #session: SessionWatch;
   readonly #recorder: NodeRecorder | undefined;
+  readonly #sharedArgs: readonly unknown[];
 
   /** @throws the error that moves the task to a new executor, if this one may hold outdated data */
-  constructor(rules: WatchRules, { isJavaScript }: { readonly isJavaScript: boolean }) {
+  constructor(rules: WatchRules, { isJavaScript, sharedArgs = [] }: WatchedTask) {
+    this.#sharedArgs = sharedArgs;
     const recorder = isJavaScript ? nodeRecorder() : undefined;
     if (recorder !== undefined) {
       const blocker = isNewSession(rules)
@@ -84,7 +92,7 @@ export class TaskWatch {
     for (const { path } of patterns("needs")) paths.add(path);
     return new CallWatch(
       this.#session,
-      { id, paths, callArgs, makes: patterns("makes") },
+      { id, paths, callArgs, sharedArgs: this.#sharedArgs, makes: patterns("makes") },
       this.#recorder,
     );
   }
@@ -109,6 +117,7 @@ interface WatchedCall {
   readonly paths: ReadonlySet<string>;
   readonly makes: readonly FilePattern[];
   readonly callArgs: readonly unknown[];
+  readonly sharedArgs: readonly unknown[];
 }
 
 /** What an attempt has done so far. */
@@ -238,7 +247,7 @@ export class CallWatch implements CallFiles {
     const process = getOrInsert(pythonProcesses, python, () => new ProcessWatch(session.rules.cwd));
     process.project = files.records.project ?? process.project;
     const records = { ...files.records, project: process.project };
-    if (files.isImport) process.forgetModules();
+    if (files.isImport) process.beginMap(this.#call.sharedArgs);
     process.addUses(files.uses ?? []);
     if (files.version !== undefined) process.versions.splice(0, 1, `Python ${files.version}`);
     for (const [path, sha256] of files.modules) {

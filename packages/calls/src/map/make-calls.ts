@@ -158,7 +158,7 @@ class TaskCalls {
     this.#job = job;
     this.#store = store;
     const isJavaScript = job.python === undefined && job.watch?.command === undefined;
-    this.#watch = job.watch && new TaskWatch(job.watch, { isJavaScript });
+    this.#watch = job.watch && new TaskWatch(job.watch, { isJavaScript, sharedArgs: shared });
     if (job.measures === "thread") this.#watchGenerators = () => watchGenerators(job, shared);
     const { context = defaultContext, timeLimitMs, declared, calls: layout } = job;
     const mayHoldArrays = store?.takesHeldArrays;
@@ -218,7 +218,7 @@ class TaskCalls {
           if (scripts?.hasOverlapped(call)) throw new Error("a script was edited during the call");
           call.files?.succeed(this.#returnedValue(value));
           if (measures === "thread") usage = threadUsage(threadCpuMs() - startCpuMs, call.usage);
-          else if (measures || call.usage?.copiedStates || call.usage?.importMs) usage = call.usage;
+          else if (measures || call.usage?.copiedStates) usage = call.usage;
           const copiedStates = draws?.();
           if (copiedStates) usage = { ...(usage as CallUsage | undefined), copiedStates };
           value = this.#storeResult(call, value, rows.length);

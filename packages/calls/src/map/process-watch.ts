@@ -43,7 +43,7 @@ export class ProcessWatch {
   };
   /** Files that were opened for update. They may still be open, so a later call may write to them. */
   readonly #openFiles = new Map<string, FileStats | undefined>();
-  readonly #sessions = new WeakMap<SessionWatch, SessionState>();
+  #sessions = new WeakMap<SessionWatch, SessionState>();
   #version = 0;
   readonly #recordedVersions = new WeakMap<SessionWatch, number>();
 
@@ -83,7 +83,10 @@ export class ProcessWatch {
   }
 
   /** A process imports the modules anew for each map. */
-  forgetModules(): void {
+  beginMap(sharedArgs: readonly unknown[]): void {
+    this.persistent.beginMap(sharedArgs);
+    // A session may return to the process, whose entries are then others than it has recorded.
+    this.#sessions = new WeakMap();
     this.modules.clear();
     this.#uses = [];
   }

@@ -46,6 +46,27 @@ test.each([
   expect(newProcess()(input, path).lasting).toEqual([path]);
 });
 
+test("a file that a map's shared argument names counts only for later maps with that argument", () => {
+  const process = new PersistentEntries("/p7");
+  const map = (subject: string, ...opened: string[]) => {
+    process.beginMap([subject]);
+    const used = process.addCall(opened.map((name) => read(name)), [7]);
+    return [...new Set(names([...used, ...process.entries]))].sort();
+  };
+  expect(map("a", "atlas.nii", "a.txt", "a/7.csv")).toEqual(["a.txt", "a/7.csv", "atlas.nii"]);
+  expect(map("b", "b.txt", "b/7.csv")).toEqual(["atlas.nii", "b.txt", "b/7.csv"]);
+  expect(map("a")).toEqual(["a.txt", "a/7.csv", "atlas.nii"]);
+});
+
+test("a name that a shared argument has matched by coincidence counts for later maps", () => {
+  const process = new PersistentEntries("/p7");
+  process.beginMap([1]);
+  process.addCall([read("atlas_1.nii")], ["x"]);
+  process.beginMap([2]);
+  process.addCall([], ["x"]);
+  expect(names(process.entries)).toEqual(["atlas_1.nii"]);
+});
+
 test("a cached file of a subject counts for the later calls of that subject only", () => {
   const call = newProcess();
   call({ subject: "ann", rate: 1 }, "ann.txt");

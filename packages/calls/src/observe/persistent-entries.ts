@@ -1,6 +1,7 @@
 // Decides which later calls of a process depend on what an earlier call has read, tested or listed. With a cache
 // or lazy loading, they use the answer without asking again. An entry is "persistent" if all later calls depend
-// on it, which is assumed unless its path contains an input of the call.
+// on it, which is assumed unless its path contains an input of the call. The maps of one process are treated as
+// one long map, in which an argument that differs between them is such an input.
 import { extname } from "node:path";
 import { type Dependency, rerunLimits } from "@acme/runs/write";
 import { addTo, getOrInsert, isPlainObject, isWholeFloat } from "@acme/runtime/values";
@@ -48,7 +49,13 @@ function pathContainsValue(path: string, text: string): boolean {
 /** A file whose path contains argument values of the call that opened it. */
 interface NamedFile {
   readonly read: Dependency;
-  readonly values: readonly string[];
+  values: readonly string[];
+}
+
+/** The files of an `lru_cache` by path, and the paths that are not yet persistent. */
+interface CachedFiles {
+  readonly all: Map<string, Dependency>;
+  pending: Set<string>;
 }
 
 /**
@@ -57,6 +64,16 @@ interface NamedFile {
  */
 const matchesArguments = ({ values }: NamedFile, texts: InputTexts): boolean =>
   values.every((text) => texts.has(text));
+
+/** Returns the candidates for which a call has no named file with the same extension. */
+function withoutCounterpart(
+  candidates: readonly NamedFile[],
+  callFiles: readonly NamedFile[],
+): NamedFile[] {
+  const extensionOf = ({ read: [, path] }: NamedFile) => extname(path);
+  const extensions = new Set(callFiles.filter(({ values }) => values.length > 0).map(extensionOf));
+  return candidates.filter((file) => !extensions.has(extensionOf(file)));
+}
 
 export class PersistentEntries {
   readonly #cwd: string;
@@ -67,12 +84,35 @@ export class PersistentEntries {
   readonly #namedFilesByValue = new Map<string, NamedFile[]>();
   /** The first call's named files, kept until another call shows whether their names matched by coincidence. */
   #unconfirmed: readonly NamedFile[] | undefined;
-
-  /** For each `lru_cache`, the cached files that are not yet persistent, by path. */
-  readonly #filesByCache = new Map<number, Map<string, Dependency>>();
+  /** The arguments that all calls of the current map have. */
+  #sharedTexts: InputTexts = new Set();
+  /** Like `#unconfirmed`, for the files that the last map's shared arguments have named. */
+  #ofLastMap: NamedFile[] = [];
+  readonly #filesByCache = new Map<number, CachedFiles>();
 
   constructor(cwd: string) {
     this.#cwd = cwd;
+  }
+
+  /** From now on, a file that a former shared argument has named counts only for calls with that argument. */
+  beginMap(sharedArgs: readonly unknown[]): void {
+    const texts = inputTexts(sharedArgs);
+    const former = new Set([...this.#sharedTexts].filter((text) => !texts.has(text)));
+    this.#sharedTexts = texts;
+    if (former.size === 0) return;
+    for (const file of [...this.#namedFilesByValue.values()].flat()) {
+      const added = this.#namedFile(file.read, former).values;
+      if (added.every((text) => file.values.includes(text))) continue;
+      file.values = [...new Set([...file.values, ...added])];
+      this.#ofLastMap.push(file);
+    }
+    this.#persistentKeys.clear();
+    for (const read of this.entries.splice(0)) {
+      const file = this.#namedFile(read, former);
+      if (this.#indexFile(file)) this.#ofLastMap.push(file);
+      else this.addImport([read]);
+    }
+    for (const cache of this.#filesByCache.values()) cache.pending = new Set(cache.all.keys());
   }
 
   /** Records what an import has used, which counts for all later calls. */
@@ -96,12 +136,18 @@ export class PersistentEntries {
     const texts = inputTexts(callArgs);
     const files = openedFiles.map((read) => this.#namedFile(read, texts));
     const paths = new Set(callEntries.map(([, path]) => path));
-    const earlierMatches = [...texts]
+    const allTexts = new Set([...texts, ...this.#sharedTexts]);
+    const earlierMatches = [...allTexts]
       .flatMap((text) => this.#namedFilesByValue.get(text) ?? [])
-      .filter((file) => matchesArguments(file, texts));
+      .filter((file) => matchesArguments(file, allTexts));
     const inherited = earlierMatches.filter(({ read: [, path] }) => !paths.has(path));
     const knownKeys = new Set(earlierMatches.map(({ read }) => JSON.stringify(read)));
-    const sharedFiles = this.#findCoincidences([...files, ...earlierMatches], texts);
+    const ownMatches = earlierMatches.filter(({ values }) => values.some((one) => texts.has(one)));
+    const sharedFiles = this.#findCoincidences([...files, ...ownMatches], texts);
+    if (this.#ofLastMap.length > 0) {
+      const named = [...openedFiles.map((read) => this.#namedFile(read, allTexts)), ...earlierMatches];
+      sharedFiles.push(...withoutCounterpart(this.#ofLastMap.splice(0), named));
+    }
     for (const file of files.filter(({ read }) => !knownKeys.has(JSON.stringify(read)))) {
       if (!this.#indexFile(file)) sharedFiles.push(file);
     }
@@ -125,12 +171,16 @@ export class PersistentEntries {
     openedFiles: readonly Dependency[],
     inherited: readonly Dependency[],
   ): Dependency[] {
-    const cachedFiles = getOrInsert(this.#filesByCache, id, () => new Map<string, Dependency>());
-    const isExplained = hits <= inherited.filter(([, path]) => cachedFiles.has(path)).length;
-    const unexplainedReads = isExplained ? [] : [...cachedFiles.values()];
-    if (!isExplained) cachedFiles.clear();
+    const cache = getOrInsert(this.#filesByCache, id, (): CachedFiles => ({ all: new Map(), pending: new Set() }));
+    const { all, pending } = cache;
+    const isExplained = hits <= inherited.filter(([, path]) => pending.has(path)).length;
+    const unexplainedReads = isExplained ? [] : [...pending].map((path) => all.get(path) as Dependency);
+    if (!isExplained) pending.clear();
     const added = new Set(paths);
-    for (const read of openedFiles) if (added.has(read[1])) cachedFiles.set(read[1], read);
+    for (const read of openedFiles.filter(([, path]) => added.has(path))) {
+      all.set(read[1], read);
+      pending.add(read[1]);
+    }
     return unexplainedReads;
   }
 
@@ -156,11 +206,7 @@ export class PersistentEntries {
     const candidates = (this.#unconfirmed ?? []).filter((file) => !matchesArguments(file, texts));
     if (candidates.length === 0) return [];
     this.#unconfirmed = this.#unconfirmed?.filter((file) => matchesArguments(file, texts));
-    const extensionOf = ({ read: [, path] }: NamedFile) => extname(path);
-    const extensions = new Set(
-      callFiles.filter(({ values }) => values.length > 0).map(extensionOf),
-    );
-    return candidates.filter((file) => !extensions.has(extensionOf(file)));
+    return withoutCounterpart(candidates, callFiles);
   }
 
   /**

@@ -37,7 +37,7 @@ export class ProcessReads {
    */
   add(entries: readonly Dependency[], startMs: number): Dependency[] {
     return entries.filter((entry) => {
-      if (this.#entries.has(keyOf(entry)) || this.#isFull) return false;
+      if (this.#entries.has(keyOf(entry)) || this.isFull) return false;
       const changedMs = isFileDependency(entry) ? (entry[2].ctimeMs ?? 0) : 0;
       const isAmbiguous =
         entry[0] === "result" || (changedMs > startMs - 2 * secondMs && changedMs % secondMs === 0);
@@ -47,7 +47,7 @@ export class ProcessReads {
 
   /** Returns why the process must not serve another map, or undefined if it may. */
   reuseBlocker(): string | undefined {
-    if (this.#isFull) return `it has read ${pythonProcessLimits.keptFiles} files`;
+    if (this.isFull) return `it has read ${pythonProcessLimits.keptFiles} files`;
     for (const { entry, isAmbiguous } of this.#entries.values()) {
       if (isAmbiguous) return `${entry[1]} may have changed`;
       if (hasChanged(entry)) return `${entry[1]} has changed`;
@@ -55,8 +55,12 @@ export class ProcessReads {
     return undefined;
   }
 
-  get #isFull(): boolean {
-    return this.#entries.size >= pythonProcessLimits.keptFiles;
+  protected get fileCount(): number {
+    return this.#entries.size;
+  }
+
+  protected get isFull(): boolean {
+    return this.fileCount >= pythonProcessLimits.keptFiles;
   }
 }
 

@@ -1,6 +1,7 @@
 // What keeps a Python process from serving another map, as far as the worker sees it.
 import {
   closeSync,
+  mkdirSync,
   mkdtempSync,
   openSync,
   realpathSync,
@@ -82,6 +83,16 @@ it("hands over once what it has used in maps without a run folder", () => {
     [],
   ]);
   expect(after(`N\0${path}\0\0`, { isRecorded: true }).takeUnrecorded()).toEqual([]);
+});
+
+it("names a changed file that no result depends on, but a library may hold", () => {
+  mkdirSync(join(folder, ".cache"));
+  const path = join(folder, ".cache/weights");
+  writeFileSync(path, "1");
+  const reads = after(readRecord(path));
+  expect([reads.reuseBlocker(), reads.takeUnrecorded()]).toEqual([undefined, []]);
+  writeFileSync(path, "22");
+  expect(reads.reuseBlocker()).toBe(`${path} has changed`);
 });
 
 it("recognizes the devices of GPUs among a process's open files", () => {

@@ -2,15 +2,91 @@
 // The process itself checks its packages, settings and modules; see `reuse.py`.
 import { readlinkSync } from "node:fs";
 import { resolve } from "node:path";
-import type { ServedFunction } from "@acme/python";
-import type { Dependency } from "@acme/runs/write";
+import type { CallProcess, ServedFunction } from "@acme/python";
+import { type Dependency, type FileStamp, isUntouched, stampOf } from "@acme/runs/write";
 import { namesInSync } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
+import { pythonProcessLimits } from "../limits.js";
 import { SeenFolders } from "../observe/current-state.js";
 import { fileActivity } from "../observe/file-activity.js";
 import { ProcessReads } from "../observe/process-reads.js";
+import { parseRecords } from "../observe/record-file.js";
 import { UserFiles } from "../observe/user-files.js";
 import type { ObservedFiles } from "../task-context.js";
+import { anyCode, callMemoryBytes, type PythonSpec } from "./python-spec.js";
+
+/** Takes a process from one map to the next. Its methods return why the process must be replaced, if it must. */
+export class KeptProcess {
+  readonly reads: KeptReads;
+  readonly #python: CallProcess;
+  readonly #graceMs: number;
+  readonly #collectFiles: () => ObservedFiles;
+  #spec!: PythonSpec;
+  #unloading: Promise<string | undefined> | undefined;
+
+  /** @param collectFiles - returns the files of the last request */
+  constructor(
+    python: CallProcess,
+    cwd: string,
+    graceMs: number,
+    collectFiles: () => ObservedFiles,
+  ) {
+    this.reads = new KeptReads(cwd);
+    this.#python = python;
+    this.#graceMs = graceMs;
+    this.#collectFiles = collectFiles;
+  }
+
+  beginMap(spec: PythonSpec): void {
+    this.#spec = spec;
+    this.#unloading = undefined;
+  }
+
+  get isUnloaded(): boolean {
+    return this.#unloading !== undefined;
+  }
+
+  unload(): Promise<string | undefined> {
+    this.#unloading ??= this.#unload();
+    return this.#unloading;
+  }
+
+  async #unload(): Promise<string | undefined> {
+    if (usesGpu(this.#python)) return "it holds a GPU";
+    const { gap } = this.reads;
+    if (gap !== undefined && this.#spec.reuse !== anyCode)
+      return `not all its files were observed (${gap})`;
+    // Finalizers run now, and get as long as they would at the exit.
+    const timer = setTimeout(() => this.#python.kill(), this.#graceMs);
+    const reason = await this.#ask(this.#python.unload());
+    clearTimeout(timer);
+    return reason ?? this.#memoryBlocker(this.#spec);
+  }
+
+  /** @param isRecorded - whether the next map records its files */
+  async reset(next: PythonSpec, isRecorded: boolean): Promise<string | undefined> {
+    // They would all count for every call, and an edit would outdate more results than in one long map.
+    if (isRecorded && next.reuse !== anyCode && this.reads.hasUnrecordedCalls)
+      return "it has read files for a map that stored no results";
+    return (
+      (await this.unload()) ??
+      this.#memoryBlocker(next) ??
+      this.reads.reuseBlocker() ??
+      (await this.#ask(this.#python.reset(next.served)))
+    );
+  }
+
+  async #ask(answer: Promise<string | undefined>): Promise<string | undefined> {
+    const reason = await answer.catch(() => "it has died");
+    this.reads.addFiles(this.#collectFiles(), this.#spec.served, true);
+    return reason;
+  }
+
+  #memoryBlocker(spec: PythonSpec): string | undefined {
+    const limitBytes = pythonProcessLimits.keptShare * callMemoryBytes(spec);
+    return (this.#python.usage?.keptBytes ?? 0) > limitBytes ? "it uses much memory" : undefined;
+  }
+}
 
 /** What one Python process has used in all its maps, including those without a run folder. */
 export class KeptReads extends ProcessReads {
@@ -20,6 +96,12 @@ export class KeptReads extends ProcessReads {
   #userFiles: UserFiles | undefined;
   /** The user's modules, which the process loads again for each map. */
   readonly #modules = new Set<string>();
+  /** The files that it has read, and that no result depends on: those of caches, and what its calls wrote. */
+  readonly #otherFiles = new Map<string, FileStamp>();
+  /** The first reason why the process may have read further files. */
+  gap: string | undefined;
+  /** Whether calls have added to the entries of maps without a run folder. */
+  hasUnrecordedCalls = false;
 
   constructor(cwd: string) {
     super();
@@ -27,7 +109,9 @@ export class KeptReads extends ProcessReads {
   }
 
   /** @param isRecorded - whether a run records these files itself */
-  addFiles({ records, modules }: ObservedFiles, served: ServedFunction, isRecorded: boolean): void {
+  addFiles(files: ObservedFiles, served: ServedFunction, isRecorded: boolean): void {
+    const { records, modules, isImport } = files;
+    this.gap ??= records.unavailable;
     const { text, env, startMs, project } = records;
     for (const [path] of modules) this.#modules.add(path);
     if (project !== undefined || this.#userFiles === undefined)
@@ -35,27 +119,53 @@ export class KeptReads extends ProcessReads {
         folder: this.#cwd,
         lookedMs: startMs,
       });
-    if (text === "") return;
+    if (text === "" || this.isFull) return;
     // The archive with a map's function and arguments is used by that map alone, and may be temporary.
     const archive = "pickled" in served && served.pickled?.folder;
     const isExcluded = (path: string) =>
       this.#modules.has(path) ||
       served.texts?.[path] !== undefined ||
       (!!archive && `${path}/`.startsWith(`${resolve(this.#cwd, archive)}/`));
-    const { used, loaded } = fileActivity(text, {
+    const { used, loaded, outputs, gaps } = fileActivity(text, {
       userFiles: this.#userFiles,
       folders: new SeenFolders(),
       startMs,
       isExcluded,
     });
+    this.gap ??= gaps[0];
     const newEntries = this.add([...used, ...loaded], startMs);
     if (!isRecorded) this.#unrecorded = this.#unrecorded.concat(newEntries);
+    this.hasUnrecordedCalls ||= !isRecorded && !isImport && newEntries.length > 0;
+    const inputs = new Set([...used, ...loaded].map(([, path]) => path));
+    for (const [path] of outputs) this.#otherFiles.delete(path);
+    for (const { kind, path } of parseRecords(text)) {
+      if (kind !== "R" || inputs.has(path) || this.#otherFiles.has(path)) continue;
+      const stamp = isExcluded(path) ? undefined : stampOf(path);
+      if (stamp !== undefined) this.#otherFiles.set(path, stamp);
+    }
+  }
+
+  override reuseBlocker(): string | undefined {
+    const reason = super.reuseBlocker();
+    if (reason !== undefined) return reason;
+    for (const [path, stamp] of this.#otherFiles) {
+      const now = stampOf(path);
+      if (now === undefined || !isUntouched(stamp, now)) return `${path} has changed`;
+    }
+    return undefined;
+  }
+
+  protected override get fileCount(): number {
+    return super.fileCount + this.#otherFiles.size;
   }
 
   takeUnrecorded(): Dependency[] {
+    this.hasUnrecordedCalls = false;
     return this.#unrecorded.splice(0);
   }
 }
+
+export const usesGpu = ({ pid = 0 }: CallProcess): boolean => listOpenFiles(pid).some(isGpuDevice);
 
 /** Whether a path is a device of CUDA, of ROCm, of Intel's oneAPI, or of a GPU under WSL. */
 export const isGpuDevice = (path: string): boolean =>

@@ -22,9 +22,14 @@ export interface PythonSpec {
   readonly memoryBytes?: number | undefined;
   /** Whether the process runs with the library that records the files of compiled code. */
   readonly observes?: boolean | undefined;
-  /** Whether to take over a process of an earlier map, and to keep the process for a later one. */
-  readonly reusesProcesses?: boolean | undefined;
+  /**
+   * Which processes of earlier maps this one takes over: those with the same digest of the code, or with
+   * {@link anyCode} all that were kept. If undefined, it takes none and leaves none.
+   */
+  readonly reuse?: string | undefined;
 }
+
+export const anyCode = "any code";
 
 /** Describes a spare process by the map that has just ended, since the next map is likely to be similar. */
 export interface SpareSpec {

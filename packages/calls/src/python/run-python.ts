@@ -5,7 +5,7 @@ import { exportsOf } from "@acme/serialize";
 import { setCallVariables } from "../call-variables.js";
 import type { PythonReport, PythonResult } from "./python-result.js";
 import type { PythonSpec, SpareSpec } from "./python-spec.js";
-import { startSpare, withProcess } from "./slot-process.js";
+import { startSpare, withProcess } from "./process-pool.js";
 
 /**
  * Imports the function, unless it is already imported.
@@ -24,9 +24,13 @@ export function callPython(spec: PythonSpec, ...inputs: unknown[]): Promise<Pyth
   });
 }
 
-/** Ends the Python processes of this worker after a map, and starts a spare for the next map. */
-export async function renewPython(spare: SpareSpec): Promise<void> {
-  await runningTask()?.endKeptProcesses?.();
+/** Ends the Python processes of this worker after a map. With `mayStay`, those remain that can serve the next. */
+export async function endPythonMap(mayStay: boolean): Promise<void> {
+  await runningTask()?.endKeptProcesses?.(mayStay);
+}
+
+/** Starts a spare, for a next map that needs a new process. */
+export function startSparePython(spare: SpareSpec): void {
   const resetVariables = spare.share && setCallVariables(spare.share);
   try {
     startSpare(spare);
@@ -35,4 +39,4 @@ export async function renewPython(spare: SpareSpec): Promise<void> {
   }
 }
 
-exportsOf(import.meta.url, { callPython, renewPython, startPython });
+exportsOf(import.meta.url, { callPython, endPythonMap, startPython, startSparePython });

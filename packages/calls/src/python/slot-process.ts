@@ -1,6 +1,5 @@
-// Manages the Python processes of one executor thread: one for each active map, and possibly a spare for
-// the next map. Maps that reuse processes pass them on to each other. Like programs, the processes are
-// stopped together with their descendants.
+// One Python process of an executor thread, through its life: as a spare, in the calls of a map, and between
+// maps. Like a program, it is stopped together with its descendants.
 import { existsSync } from "node:fs";
 import { CallProcess, type HeldArrays, PythonException } from "@acme/python";
 import { onAbort, standardError } from "@acme/runtime";
@@ -12,69 +11,37 @@ import { UsageMeter } from "../command/usage-meter.js";
 import { isOutOfMemory } from "../errors.js";
 import { pythonProcessLimits } from "../limits.js";
 import { ObservedStart } from "../observe/observed-start.js";
-import { type ObservedFiles, type ProgramContext, programContext } from "../task-context.js";
-import { isGpuDevice, KeptReads, listOpenFiles } from "./kept-process.js";
+import { type ObservedFiles, type ProgramContext } from "../task-context.js";
+import { KeptProcess, usesGpu } from "./kept-process.js";
 import { ProcessGrowth } from "./process-growth.js";
 import {
+  anyCode,
   buildCallRequest,
   callMemoryBytes,
   type PythonSpec,
   packagesOf,
-  type SpareSpec,
 } from "./python-spec.js";
 
-type ProcessCallback<T> = (process: SlotProcess, context: ProgramContext) => Promise<T>;
+export type ProcessCallback<T> = (process: SlotProcess, context: ProgramContext) => Promise<T>;
 
-/** Idle processes by `PythonSpec.id`, the longest idle first. */
-const idleProcesses = new Map<string, SlotProcess>();
-
-/** Promises for the exit of processes that are being replaced, by `PythonSpec.id`. */
-const pendingExits = new Map<string, Promise<void>>();
-
-/** A process that has imported only installed packages, and belongs to no map yet. */
-let spare: SlotProcess | undefined;
-
-export function startSpare({ like, gracePeriodMs }: SpareSpec): void {
-  spare = new SlotProcess(like, { ...programContext(), gracePeriodMs }, 0);
-  spare.prepare();
-}
-
-export function withProcess<T>(spec: PythonSpec, use: ProcessCallback<T>): Promise<T> {
-  const context = programContext();
-  context.signal.throwIfAborted();
-  const idleProcess = idleProcesses.get(spec.id);
-  const result = idleProcess?.acquire()
-    ? idleProcess.use(context, use)
-    : withNewProcess(spec, context, use);
-  context.stopsWith?.(result);
-  return result;
-}
-
-async function withNewProcess<T>(
-  spec: PythonSpec,
-  context: ProgramContext,
-  use: ProcessCallback<T>,
-) {
-  const startMs = performance.now();
-  // Wait for the previous process to release its memory, GPU and open files.
-  await pendingExits.get(spec.id);
-  for (const candidate of [...idleProcesses.values()].reverse()) {
-    if (candidate.isIdleFor(spec) && (await candidate.reassign(spec, context, startMs)))
-      return candidate.use(context, use);
-  }
-  const candidate = spare;
-  spare = undefined;
-  if (candidate && (await candidate.adopt(spec, context, startMs)))
-    return candidate.use(context, use);
-  context.signal.throwIfAborted();
-  return new SlotProcess(spec, context, startMs).use(context, use);
+/** What the processes of one thread share. The keys are each a `PythonSpec.id`. */
+export interface ThreadProcesses {
+  /** The idle processes, the longest idle first. */
+  readonly idle: Map<string, SlotProcess>;
+  /** Promises for the exit of processes that are being replaced. */
+  readonly exits: Map<string, Promise<void>>;
+  /** The map of the latest call. */
+  activeId?: string;
+  /** Why the last process that was to serve maps with this `PythonSpec.reuse` has ended instead. */
+  refusal?: { readonly reuse: string | undefined; readonly reason: string } | undefined;
 }
 
 /** Also recognizes a `MemoryError`, which Python raises under an address space limit or on a GPU. */
 const isMemoryError = (error: Error): boolean =>
   isOutOfMemory(error) || (error instanceof PythonException && error.name.endsWith("MemoryError"));
 
-class SlotProcess {
+export class SlotProcess {
+  readonly #thread: ThreadProcesses;
   readonly #variables = callVariablesText();
   #startMs: number;
   #spec: PythonSpec;
@@ -94,9 +61,8 @@ class SlotProcess {
   /** Describes the packages whose versions differ from the kernel's, until the user is warned. */
   readonly #mismatches: string[] = [];
   /** Present if the process may serve further maps. */
-  #reads: KeptReads | undefined;
-  /** The `PythonSpec.id` of the map that this process served before the current one. */
-  #previousId: string | undefined;
+  #kept: KeptProcess | undefined;
+  #isReused = false;
   #isLoaded = false;
   /** The calls of all its maps. */
   #callCount = 0;
@@ -105,7 +71,12 @@ class SlotProcess {
   #ended: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(spec: PythonSpec, context: ProgramContext, startMs: number) {
+  constructor(
+    spec: PythonSpec,
+    context: ProgramContext,
+    { thread, startMs }: { thread: ThreadProcesses; startMs: number },
+  ) {
+    this.#thread = thread;
     this.#startMs = startMs;
     this.#spec = spec;
     this.#context = context;
@@ -134,7 +105,7 @@ class SlotProcess {
     this.#group = pid === undefined ? undefined : new ProcessGroup(pid, this.#guard, this.#graceMs);
     // Allow two grace periods: one for the process, and one for any children that outlive it.
     this.#releaseExecutor = runningTask()?.beforeExecutorEnds?.(
-      () => this.#close(),
+      (mayStay) => (mayStay ? this.#endMap() : this.close()),
       2 * this.#graceMs,
     );
   }
@@ -144,6 +115,10 @@ class SlotProcess {
       () => true,
       () => false,
     );
+  }
+
+  isSpareFor({ reuse }: PythonSpec): boolean {
+    return this.#ended === undefined && reuse === this.#spec.reuse;
   }
 
   /** Assigns this spare to a map. If it does not match the map's settings, kills it and returns false. */
@@ -157,7 +132,7 @@ class SlotProcess {
     const canServe = isReady && (await this.#python.suits(spec.served).catch(() => false));
     stopListening?.();
     if (!canServe || signal.aborted) {
-      void this.#close();
+      void this.close();
       return false;
     }
     this.#preparing = undefined;
@@ -177,63 +152,75 @@ class SlotProcess {
     );
   }
 
-  /**
-   * Whether this process waits for a map such as this one. A map that has lost it is still running beside
-   * the one that took it, and the two must not take turns in reloading it.
-   */
-  isIdleFor({ id }: PythonSpec): boolean {
-    const isWaiting = idleProcesses.get(this.#spec.id) === this && !this.#python.hasMoreAnswers;
-    return isWaiting && this.#reads !== undefined && id !== this.#previousId;
+  get isIdle(): boolean {
+    return this.#thread.idle.get(this.#spec.id) === this && !this.#python.hasMoreAnswers;
+  }
+
+  /** False as long as its map may still send calls. */
+  get hasEndedMap(): boolean {
+    return this.#kept?.isUnloaded === true;
+  }
+
+  get awaitsNextMap(): boolean {
+    return this.hasEndedMap || this.#spec.reuse === anyCode;
+  }
+
+  get keptBytes(): number {
+    return this.#python.usage?.keptBytes ?? 0;
+  }
+
+  usesGpu(): boolean {
+    return usesGpu(this.#python);
+  }
+
+  mayServe({ reuse }: PythonSpec): boolean {
+    return this.#kept !== undefined && (reuse === anyCode || reuse === this.#spec.reuse);
   }
 
   /** Assigns this kept process to another map. If that is not safe, lets it exit and returns false. */
   async reassign(spec: PythonSpec, context: ProgramContext, startMs: number): Promise<boolean> {
-    clearTimeout(this.#timer);
-    idleProcesses.delete(this.#spec.id);
+    this.#leavePool();
     const stopListening = onAbort(context.signal, () => void this.#group?.stop());
-    const wantsReuse = spec.reusesProcesses && !context.needsNewProcess;
-    const reason = wantsReuse ? await this.#resetFor(spec, context) : undefined;
-    if (reason) context.write?.(`acme: the last map's process is not reused, because ${reason}\n`);
-    const canServe = wantsReuse && reason === undefined && !context.signal.aborted;
+    const reason = await this.#resetFor(spec, context);
+    if (reason !== undefined) this.#thread.refusal = { reuse: spec.reuse, reason };
+    const canServe = reason === undefined && !context.signal.aborted;
     // Wait until it has released its memory, GPU and open files.
-    if (!canServe) await this.#close();
+    if (!canServe) await this.close();
     stopListening?.();
     if (!canServe) return false;
-    this.#previousId = this.#spec.id;
+    this.#isReused = true;
     this.#spec = spec;
     this.#startMs = startMs;
     this.#isLoaded = false;
     return true;
   }
 
-  /** Unloads the last map's function. Returns why the process cannot serve this map, if it cannot. */
+  /** Returns why the process cannot serve this map, if it cannot. */
   async #resetFor(spec: PythonSpec, context: ProgramContext): Promise<string | undefined> {
     if (!this.#wasStartedFor(spec, context)) return "this map starts Python differently";
     if (this.#callCount >= (spec.callsPerProcess ?? Infinity)) return "it has made enough calls";
-    if (this.#usesGpu()) return "it holds a GPU";
-    const reason =
-      this.#reads?.reuseBlocker() ??
-      (await this.#python.reset(spec.served).catch(() => "it has died"));
-    this.#reads?.addFiles(this.#collectFiles(false), spec.served, false);
-    const limitBytes = pythonProcessLimits.keptShare * callMemoryBytes(spec);
-    return (
-      reason ??
-      ((this.#python.usage?.keptBytes ?? 0) > limitBytes ? "it uses much memory" : undefined)
-    );
+    return await this.#kept?.reset(spec, context.files !== undefined);
   }
 
-  #usesGpu(): boolean {
-    return listOpenFiles(this.#python.pid ?? 0).some(isGpuDevice);
+  /** Unloads the map of an idle process, which then waits for the next map or else exits. */
+  async #endMap(): Promise<void> {
+    if (!this.isIdle || this.awaitsNextMap) return;
+    if (this.#kept === undefined) return this.close();
+    this.#closeAfter(pythonProcessLimits.keptMs);
+    const reason = await this.#kept.unload();
+    if (reason === undefined) return;
+    this.#thread.refusal = { reuse: this.#spec.reuse, reason };
+    await this.close();
   }
 
   /**
    * Takes this process out of the idle pool, for the next call.
    *
-   * @returns false if that call has other CPUs or GPUs, or the process has died while it was idle
+   * @returns false if that call has other CPUs or GPUs, or the process has died or unloaded the map meanwhile
    */
   acquire(): boolean {
-    clearTimeout(this.#timer);
-    idleProcesses.delete(this.#spec.id);
+    if (this.hasEndedMap) return false;
+    this.#leavePool();
     if (this.#python.hasMoreAnswers) return true;
     const isSuitable = this.#variables === callVariablesText();
     if (this.#python.hasEnded) void this.#terminate();
@@ -259,14 +246,8 @@ class SlotProcess {
       return value;
     } finally {
       this.#warnOfMismatches();
-      const { usage, copiedStates, importMs: inCallMs } = this.#python;
-      const importMs =
-        inCallMs === undefined || this.#reads ? 0 : inCallMs + (context.setUpMs ?? 0);
-      context.usage = {
-        ...(await this.#meter.stop(usage)),
-        ...(copiedStates && { copiedStates }),
-        ...(importMs > 0 && { importMs }),
-      };
+      const { usage, copiedStates } = this.#python;
+      context.usage = { ...(await this.#meter.stop(usage)), ...(copiedStates && { copiedStates }) };
       const finish = () => {
         for (const stopListening of unsubscribers) stopListening?.();
         return this.#afterUse(signal);
@@ -280,13 +261,18 @@ class SlotProcess {
   }
 
   async #load(context: ProgramContext): Promise<void> {
-    const { served, cwd, reusesProcesses } = this.#spec;
-    if (reusesProcesses) this.#reads ??= new KeptReads(cwd);
+    const { served, cwd, reuse } = this.#spec;
+    if (reuse !== undefined)
+      this.#kept ??= new KeptProcess(this.#python, cwd, this.#graceMs, () =>
+        this.#collectFiles(false),
+      );
+    this.#kept?.beginMap(this.#spec);
     try {
-      await this.#python.load(served, reusesProcesses);
+      await this.#python.load(served, reuse === anyCode ? reuse : this.#kept && "same code");
     } catch (error) {
       // An initializer or a module may work only once in a process.
-      context.needsNewProcess ||= this.#previousId !== undefined && !context.signal.aborted;
+      if (this.#isReused && !context.signal.aborted)
+        Object.assign(context, { needsNewProcess: true, cannotRepeat: !this.#python.hasEnded });
       throw error;
     } finally {
       this.#reportFiles(true);
@@ -306,13 +292,13 @@ class SlotProcess {
       batch.wasCutShort ||= hasEnded;
     }
     if (hasEnded) await this.#terminate();
-    else if (isRunningAhead) idleProcesses.set(this.#spec.id, this);
+    else if (isRunningAhead) this.#thread.idle.set(this.#spec.id, this);
     else if (this.#mustRetire) this.#retire();
     else this.#returnToPool();
   }
 
   readonly #stopBatch = (): Promise<void> => {
-    idleProcesses.delete(this.#spec.id);
+    this.#thread.idle.delete(this.#spec.id);
     runningTask()?.cleansUp?.(this.#graceMs);
     return this.#terminate();
   };
@@ -325,7 +311,7 @@ class SlotProcess {
     const keptBytes = this.#growth.replaceThresholdBytes(callMemoryBytes(this.#spec));
     // Batch calls only while memory use is steady. The first call sets the baseline, and a process that has
     // grown may have to be replaced after any call.
-    const isSteady = this.#callCount > 1 && (this.#python.usage?.keptBytes ?? 0) < keptBytes;
+    const isSteady = this.#callCount > 1 && this.keptBytes < keptBytes;
     const maxBatchSize =
       isSteady && this.#python.takesBatches ? callsPerProcess - this.#callCount : 0;
     const nextCalls = batch
@@ -356,7 +342,7 @@ class SlotProcess {
         );
       } else if (this.#python.isDueToReuse) {
         this.#mustRetire = true;
-        context.needsNewProcess = true;
+        Object.assign(context, { needsNewProcess: true, cannotRepeat: true });
       }
       throw error;
     } finally {
@@ -390,8 +376,8 @@ class SlotProcess {
   #reportFiles(isImport: boolean): void {
     const observed = this.#collectFiles(isImport);
     const { files: watch } = this.#context;
-    const unrecorded = watch && isImport ? this.#reads?.takeUnrecorded() : undefined;
-    this.#reads?.addFiles(observed, this.#spec.served, watch !== undefined);
+    const unrecorded = watch && isImport ? this.#kept?.reads.takeUnrecorded() : undefined;
+    this.#kept?.reads.addFiles(observed, this.#spec.served, watch !== undefined);
     watch?.observe(this, { ...observed, unrecorded });
     for (const { name, inCall, inKernel } of this.#python.files?.mismatches ?? []) {
       this.#mismatches.push(`${name} ${inCall} where the kernel has loaded ${inKernel}`);
@@ -416,36 +402,43 @@ class SlotProcess {
   }
 
   #returnToPool(): void {
-    const { idleMs, idlePerThread } = pythonProcessLimits;
-    // Limit the idle pool. Outside a worker, concurrent calls of one map have a process each, and only one
-    // is kept.
-    const [oldest] = idleProcesses.size >= idlePerThread ? idleProcesses.values() : [];
-    for (const other of new Set([oldest, idleProcesses.get(this.#spec.id)]))
-      if (other) void other.#close();
-    idleProcesses.set(this.#spec.id, this);
-    this.#timer = setTimeout(() => this.#expire(), idleMs).unref();
+    // Outside a worker, concurrent calls of one map have a process each, and only one is kept.
+    void this.#thread.idle.get(this.#spec.id)?.close();
+    this.#thread.idle.set(this.#spec.id, this);
+    this.#timer = setTimeout(() => this.#expire(), pythonProcessLimits.idleMs).unref();
+  }
+
+  #leavePool(): void {
+    clearTimeout(this.#timer);
+    if (this.#thread.idle.get(this.#spec.id) === this) this.#thread.idle.delete(this.#spec.id);
   }
 
   /** Closes an idle process, or lets it wait longer for the next map. */
   #expire(): void {
     const { idleMs, keptMs } = pythonProcessLimits;
-    if (this.#reads === undefined || this.#usesGpu()) void this.#close();
-    else this.#timer = setTimeout(() => void this.#close(), keptMs - idleMs).unref();
+    if (this.#spec.reuse === anyCode && !this.usesGpu()) this.#closeAfter(keptMs - idleMs);
+    else if (this.#spec.reuse === anyCode || this.#thread.activeId !== this.#spec.id)
+      void this.close();
+    else void this.#endMap();
+  }
+
+  #closeAfter(ms: number): void {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => void this.close(), ms).unref();
   }
 
   /** Closes the process in the background, so that its exit delays no result and counts towards no time limit. */
   #retire(): void {
     const { id } = this.#spec;
-    const ended = this.#close().then(() => {
-      if (pendingExits.get(id) === ended) pendingExits.delete(id);
+    const ended = this.close().then(() => {
+      if (this.#thread.exits.get(id) === ended) this.#thread.exits.delete(id);
     });
-    pendingExits.set(id, ended);
+    this.#thread.exits.set(id, ended);
   }
 
   /** Lets the process exit normally, and kills it after the grace period. */
-  #close(): Promise<void> {
-    clearTimeout(this.#timer);
-    if (idleProcesses.get(this.#spec.id) === this) idleProcesses.delete(this.#spec.id);
+  close(): Promise<void> {
+    this.#leavePool();
     // A spare has nothing to finish.
     if (this.#preparing !== undefined) this.#python.kill();
     return this.#terminate(async () => {

@@ -65,7 +65,7 @@ function start(context: TestContext, hasLibrary = false): void {
 
 async function load(context: TestContext, top = "", hasLibrary = false): Promise<void> {
   start(context, hasLibrary);
-  await python.load(served(top), true);
+  await python.load(served(top), "any code");
 }
 
 const call = (body: string) =>
@@ -173,8 +173,9 @@ it("records the variables that the user's code reads", async (context) => {
     "E.setdefault('NEW', '1'); E.pop('C')": ["V NEW", "V C"],
     "E['NEW']; E.get('C')": [],
   });
+  expect(await python.unload()).toBeUndefined();
   expect(await python.reset(served(top))).toBeUndefined();
-  await python.load(served(top), true);
+  await python.load(served(top), "any code");
   await expectRecords("V", { "os.getenv('A'); os.getenv('NEW'); E['LIB']": ["V A", "V NEW"] });
 });
 
@@ -200,8 +201,9 @@ it("records installed packages for each load, and modules without source", async
   await load(context, "import lib");
   expect(recorded("I")).toEqual(["I ~/site-packages/lib/__init__.py"]);
   await expectRecords("IC", { "import lib, csv, space.part": ["I ~/site-packages/space"] });
+  expect(await python.unload()).toBeUndefined();
   expect(await python.reset(served("import lib"))).toBeUndefined();
-  await python.load(served("import lib"), true);
+  await python.load(served("import lib"), "any code");
   expect(recorded("I")).toContain("I ~/site-packages/lib/__init__.py");
   await expectRecords("IC", { "import built": ["C ~/built.pyc"] });
 });

@@ -146,9 +146,7 @@ export class CallProcess {
   copiedStates: Readonly<Record<string, string>> | undefined;
   /** The categories of the warnings that the last call showed. Undefined if it showed none, or crashed. */
   warned: readonly string[] | undefined;
-  /** How long the last request spent on imports. Undefined if the process has imported little. */
-  importMs: number | undefined;
-  /** Whether the last request failed while it imported a module that an earlier map had imported too. */
+  /** Whether the last request failed at repeating an import or a set-up of an earlier map. */
   isDueToReuse = false;
   /** The file activity reported in the last answer. Undefined if the last request was not answered. */
   files: ProcessFiles | undefined;
@@ -223,26 +221,36 @@ export class CallProcess {
   }
 
   /**
-   * Unloads the function, so that the process can load that of another map.
+   * Unloads the function of a map that has ended.
+   *
+   * @returns why the process must end with that map, or undefined if it may stay
+   * @throws PythonException, PythonCrashError
+   */
+  async unload(): Promise<string | undefined> {
+    this.#previousArgs = [];
+    this.#placeholders = [];
+    return ((await this.#request({ op: "unload" })) as string | null) ?? undefined;
+  }
+
+  /**
+   * Prepares the process, after {@link unload}, to load the function of another map.
    *
    * @returns why it cannot, or undefined if it can
    * @throws PythonException, PythonCrashError
    */
   async reset(next: ServedFunction): Promise<string | undefined> {
-    this.#previousArgs = [];
-    this.#placeholders = [];
     return ((await this.#request({ ...next, op: "reset" })) as string | null) ?? undefined;
   }
 
   /**
    * Imports the function.
    *
-   * @param isKept - whether the process may be {@link reset} later
+   * @param keptFor - which maps the process may be {@link reset} for, if any
    * @throws PythonException, PythonCrashError
    */
-  async load(served: ServedFunction, isKept = false): Promise<void> {
+  async load(served: ServedFunction, keptFor?: "same code" | "any code"): Promise<void> {
     const rules = {
-      isKept,
+      keptFor,
       by_name: keywordsExpression(),
       isAttached: this.#isAttached,
       marker: this.#output.marker,
@@ -326,14 +334,12 @@ export class CallProcess {
   async nextAnswer(): Promise<unknown> {
     this.files = undefined;
     this.warned = undefined;
-    this.importMs = undefined;
     this.isDueToReuse = false;
     this.durationMs = 0;
     this.#output.next();
     const [head, body] = splitPieces(this.#answers.shift() ?? (await this.#nextMessage()));
     const answer = parseJson(head);
     const { outcome, buffers, usage, copiedStates, warned, files, ms, isLast } = answer;
-    this.importMs = answer.importMs ?? undefined;
     this.isDueToReuse = answer.isDueToReuse === true;
     this.usage = usage;
     this.copiedStates = copiedStates ?? undefined;

@@ -11,8 +11,6 @@ export interface CallUsage {
   readonly copiedStates?: Readonly<Record<string, string>> | undefined;
   /** What version 0.5.0 and earlier stored instead, also of generators that calls now get streams of. */
   readonly randomStates?: Readonly<Record<string, string>> | undefined;
-  /** How long a Python call has waited for large packages in a process that is not reused. Not stored. */
-  readonly importMs?: number | undefined;
 }
 
 export interface MeasuredCall extends CallUsage {

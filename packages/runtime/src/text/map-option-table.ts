@@ -221,7 +221,7 @@ const resources = {
     kept: true,
   },
   reuseProcesses: {
-    help: "keep the Python processes, with their imports, for the next map",
+    help: "keep the Python processes for maps with other code too, or for none",
     python: "reuse_processes",
     check: "boolean",
   },

@@ -60,7 +60,7 @@ export interface ExecContext {
   /** Reports that an executor needs up to `ms` to clean up. */
   cleansUp(ms: number): void;
   /** Stops the processes that executors keep between tasks, and resolves when they have exited. */
-  endKeptProcesses(): Promise<unknown>;
+  endKeptProcesses(mayStay: boolean): Promise<unknown>;
   retireWorker(): void;
   emit(event: ExecEvent): void;
   /** Emits an execution's outcome, and holds its value until the store takes it. */
@@ -254,15 +254,15 @@ export abstract class Executor {
     const waitMs = this.#processExitMs + this.context.limits.cancelGraceMs;
     this.#isEndingProcesses = true;
     this.context.cleansUp(waitMs);
-    this.#writer.add({ type: "end-processes" });
+    this.#writer.add({ type: "end-processes", mayStay: false });
     this.flush();
     this.#killTimer = setTimeout(() => this.#onProcessesEnded(), waitMs);
   }
 
   /** Ends the processes that the executor keeps between tasks, but not the executor. */
-  async endKeptProcesses(): Promise<void> {
+  async endKeptProcesses(mayStay: boolean): Promise<void> {
     if (this.#processExitMs === null) return;
-    this.#writer.add({ type: "end-processes" });
+    this.#writer.add({ type: "end-processes", mayStay });
     this.flush();
     await new Promise<void>((resolve) => this.#processExitWaiters.push(resolve));
   }
@@ -348,10 +348,13 @@ export abstract class Executor {
         this.context.retireWorker();
         return;
       case "asks-end-processes":
-        void this.context.endKeptProcesses().then(() => {
+        void this.context.endKeptProcesses(report.mayStay).then(() => {
           this.#writer.add({ type: "processes-ended" });
           this.flush();
         });
+        return;
+      case "processes-settled":
+        for (const resolve of this.#processExitWaiters.splice(0)) resolve();
         return;
       case "keeps-processes":
         this.#processExitMs = report.ms;

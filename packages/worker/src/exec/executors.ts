@@ -261,9 +261,9 @@ export class Executors {
       signal: options.signal ?? (() => null),
       cleansUp: options.onCleanUp ?? (() => {}),
       retireWorker: options.onRetire ?? (() => {}),
-      endKeptProcesses: () =>
+      endKeptProcesses: (mayStay) =>
         Promise.all(
-          this.#slots.flatMap((slot) => slot.executors.map((one) => one.endKeptProcesses())),
+          this.#slots.flatMap((slot) => slot.executors.map((one) => one.endKeptProcesses(mayStay))),
         ),
       emit: onEvent,
       end: ({ instruction }, outcome, value) => this.#end(instruction, outcome, value),

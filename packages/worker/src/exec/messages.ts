@@ -97,7 +97,7 @@ export type Command =
   /** The executor has a slot again after a secession. All earlier runs have been retracted. */
   | { type: "rejoin" }
   /** Tells the executor to stop the processes that it keeps between tasks. */
-  | { type: "end-processes" }
+  | { type: "end-processes"; mayStay: boolean }
   /** The answer to `asks-end-processes`. */
   | { type: "processes-ended" }
   /** The answer to `asks-cluster`. */
@@ -131,7 +131,9 @@ export type Report =
   | { type: "asks-cluster" }
   | { type: "asks-signal" }
   /** A task wants all executors of the worker to end the processes that they keep. */
-  | { type: "asks-end-processes" }
+  | { type: "asks-end-processes"; mayStay: boolean }
+  /** The answer to `end-processes` with `mayStay`: those that do not stay have exited. */
+  | { type: "processes-settled" }
   /** A task wants to be the last one that this worker starts. */
   | { type: "asks-retire" }
   /** A cancelled task needs this long to stop its programs. */

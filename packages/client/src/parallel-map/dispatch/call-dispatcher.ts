@@ -475,8 +475,7 @@ export class CallDispatcher {
     this.#report.done += 1;
     if (attempts === 0) this.#report.resumed += 1;
     this.#countWarnings(index, attempts === 0 ? this.#folder?.keptEntry(index)?.warned : warned);
-    const { importMs = 0, ...measured } = (usage !== "found" && usage) || {};
-    this.#report.importMs = Math.max(this.#report.importMs, importMs);
+    const measured = (usage !== "found" && usage) || {};
     if (this.#folder !== undefined) {
       const written = value as WrittenResult;
       const { worker, host, jobId: job } = where ?? {};

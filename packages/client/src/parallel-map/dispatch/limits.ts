@@ -5,6 +5,8 @@ export const dispatchLimits = Object.freeze({
   warmMs: 300_000,
   /** If the Python processes of a map take longer than this to end, its workers are closed instead of kept. */
   renewMs: 10_000,
+  /** Beside kept processes, spares start after this pause, so that their imports do not slow maps in a loop. */
+  spareDelayMs: 250,
   /** The maximum number of job sizes for calls with different needs. */
   jobSizes: 5,
   /** The interval for redistributing a map's workers among its job sizes. */

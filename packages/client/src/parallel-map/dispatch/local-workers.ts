@@ -2,7 +2,7 @@
 // `acme serve` it stays for the next Python map with the same worker options.
 import { randomUUID } from "node:crypto";
 import { availableParallelism } from "node:os";
-import { renewPython, type SpareSpec } from "@acme/calls";
+import { endPythonMap, type SpareSpec, startSparePython } from "@acme/calls";
 import { LocalCluster, type LocalClusterOptions } from "@acme/cluster";
 import { internalKey } from "@acme/protocol";
 import { statCached } from "@acme/runtime/files";
@@ -30,7 +30,7 @@ export class LocalWorkers {
   readonly cluster: LocalCluster;
   /** Equal for maps that would start the same workers. */
   readonly #key: string;
-  #timer: NodeJS.Timeout | undefined;
+  #timers: NodeJS.Timeout[] = [];
 
   private constructor(client: Client, cluster: LocalCluster, key: string) {
     this.client = client;
@@ -54,7 +54,7 @@ export class LocalWorkers {
     const keptWorkers = idleWorkers;
     idleWorkers = undefined;
     if (keptWorkers !== undefined && keptWorkers.#key === key && keptWorkers.client.isOpen) {
-      clearTimeout(keptWorkers.#timer);
+      keptWorkers.#clearTimers();
       keptWorkers.cluster.setStandby(false);
       await keptWorkers.cluster.scale(Math.max(keptWorkers.cluster.nWorkers, workerCount));
       return keptWorkers;
@@ -75,36 +75,46 @@ export class LocalWorkers {
   }
 
   /**
-   * Stops the map's Python processes. Keeps the workers if `keepWorkersWarm` was called, and closes them
-   * otherwise.
+   * Stops the map's Python processes, except those that can serve the next map. Keeps the workers if
+   * `keepWorkersWarm` was called, and closes them otherwise.
    *
-   * @param spare - the Python process that each worker should start for the next map; undefined if this map
-   *   ran no call, or if its processes are to stay
+   * @param spare - the Python process that each worker should start for a next map with other code; undefined
+   *   if this map ran no call, or if its processes serve any code
    */
   async release(spare?: SpareSpec): Promise<void> {
-    const isReusable = shouldKeepWarm && (spare === undefined || (await this.#renew(spare)));
+    const mayStay = spare?.like.reuse !== undefined;
+    const isReusable =
+      shouldKeepWarm && (spare === undefined || (await this.#onEachWorker(endPythonMap, mayStay)));
     if (!isReusable || idleWorkers !== undefined) return this.close();
     idleWorkers = this;
     this.cluster.setStandby(true);
-    this.#timer = setTimeout(() => void this.close(), dispatchLimits.warmMs);
+    this.#timers = [setTimeout(() => void this.close(), dispatchLimits.warmMs)];
+    if (spare === undefined) return;
+    const startSpares = () => void this.#onEachWorker(startSparePython, spare);
+    if (mayStay) this.#timers.push(setTimeout(startSpares, dispatchLimits.spareDelayMs));
+    else startSpares();
   }
 
   async close(): Promise<void> {
-    clearTimeout(this.#timer);
+    this.#clearTimers();
     if (idleWorkers === this) idleWorkers = undefined;
     await this.client.close();
   }
 
+  #clearTimers(): void {
+    for (const timer of this.#timers.splice(0)) clearTimeout(timer);
+  }
+
   /** @returns false if a worker has not answered in time */
-  async #renew(spare: SpareSpec): Promise<boolean> {
+  async #onEachWorker<T>(task: (argument: T) => unknown, argument: T): Promise<boolean> {
     try {
       const { workers } = await this.client.schedulerInfo();
-      const renewals = Object.keys(workers).map(async (address) => {
+      const tasks = Object.keys(workers).map(async (address) => {
         const key = internalKey(`renew-${randomUUID()}`);
-        const future = this.client.submit(renewPython, [spare], { workers: [address], key });
+        const future = this.client.submit(task, [argument] as never, { workers: [address], key });
         await future.result({ timeoutMs: dispatchLimits.renewMs }).finally(() => future.release());
       });
-      await Promise.all(renewals);
+      await Promise.all(tasks);
       return true;
     } catch {
       return false;

@@ -1,6 +1,7 @@
 // Chooses the client for a map: the `client` option, the current client, a client of the cluster that runs
 // the calling task, or a client of a new cluster.
 import { existsSync } from "node:fs";
+import { anyCode } from "@acme/calls";
 import { givenFolder, runPaths } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import { Client } from "../../client.js";
@@ -124,11 +125,11 @@ export async function withClient<T>(
   }
 }
 
-/** Returns undefined if the map's own processes stay for the next map. */
+/** Returns undefined if the map's own processes serve any next map. */
 function spareSpecFor(definition: MapDefinition) {
   const { python, gracePeriodMs } = definition.options;
   const like = buildPythonSpec(definition, python as string, []);
-  return like.reusesProcesses
+  return like.reuse === anyCode
     ? undefined
     : { like, share: callResourcesFor(definition), gracePeriodMs };
 }

@@ -1,8 +1,9 @@
 // Decides whether a Python function runs in Python processes started by acme workers or on Dask's workers,
 // and builds the function that a task calls in each case.
 
-import { randomUUID } from "node:crypto";
+import { hash, randomUUID } from "node:crypto";
 import {
+  anyCode,
   type CallJob,
   type ContextRules,
   callLimits,
@@ -13,7 +14,7 @@ import {
 } from "@acme/calls";
 import { decodePython, loadConfig } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
-import { type PythonCallRules, readPythonPickle } from "@acme/python";
+import { type PythonCallRules, type ServedFunction, readPythonPickle } from "@acme/python";
 import { readSource, type Source } from "@acme/runs";
 import { programArguments } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
@@ -160,10 +161,10 @@ export function buildPythonSpec(
     rank: resultRank(storageRules(options).layout?.slot),
   } as const;
   const { slots, memoryBytes } = taskResources(options);
-  const reusesProcesses =
-    options.reuseProcesses ?? loadConfig().getBoolean("map.reuse-processes", false);
+  const reuse = reuseOf(served, options);
   // The files that a kept process has read matter to later maps, even if this one stores nothing.
-  const needsFiles = reusesProcesses || (options.output !== "memory" && options.output !== "none");
+  const needsFiles =
+    reuse !== undefined || (options.output !== "memory" && options.output !== "none");
   return {
     id: randomUUID(),
     executable,
@@ -174,8 +175,20 @@ export function buildPythonSpec(
     slots,
     memoryBytes,
     observes: needsFiles && isObservationOn(options),
-    reusesProcesses,
+    reuse,
   };
+}
+
+/** Returns `PythonSpec.reuse`. The process itself compares the modules that it has imported. */
+function reuseOf(served: ServedFunction, options: ComputeMapOptions): string | undefined {
+  const choice = options.reuseProcesses ?? loadConfig().getBoolean("map.reuse-processes", null);
+  if (choice !== null) return choice ? anyCode : undefined;
+  const { texts: _, form: __, rank: ___, ...code } = served;
+  const pickled = "pickled" in served ? served.pickled : undefined;
+  // Keeping a process costs time, which is wasted on workers that end with their map.
+  const hasCluster = options.client !== undefined || currentClient() !== undefined;
+  if (!pickled && !hasCluster && options.stopClient !== false) return undefined;
+  return hash("sha256", JSON.stringify(pickled ? [pickled.parts, served.commandLine] : code));
 }
 
 /** Decodes module sources. Undecodable modules are skipped; Python reports the error if they are imported. */

@@ -136,9 +136,9 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
    */
   readonly callsPerProcess?: number | undefined;
   /**
-   * Whether the processes of a `python()` function stay for the next map with this option, which saves it the
-   * imports of installed packages. That needs workers that outlive the map. Default: the setting
-   * `map.reuse-processes`, else false.
+   * Whether the processes of a `python()` function stay for the next map, which saves it the imports of installed
+   * packages. That needs workers that outlive the map. By default they serve a map with the same code, with `true`
+   * any map with this option, and with `false` none. The setting `map.reuse-processes` changes the default.
    */
   readonly reuseProcesses?: boolean | undefined;
   /**

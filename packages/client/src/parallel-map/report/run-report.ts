@@ -25,8 +25,6 @@ export interface MapReport {
   readonly failedIndexes: readonly number[];
   /** Elapsed time in milliseconds. */
   readonly elapsedMs: number;
-  /** @internal The longest time that a call has waited for the imports of large Python packages. */
-  readonly importMs: number;
 }
 
 export class MapReportBuilder implements MapReport {
@@ -35,7 +33,6 @@ export class MapReportBuilder implements MapReport {
   done = 0;
   resumed = 0;
   retried = 0;
-  importMs = 0;
   readonly failures: MapFailure[] = [];
   readonly failedIndexes: number[] = [];
   /** The number of failures of each kind, including failures whose details are not kept. */

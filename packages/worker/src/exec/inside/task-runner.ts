@@ -55,6 +55,11 @@ export interface RunnerPort {
   sendEnd(cell: number, ...reports: Report[]): void;
 }
 
+interface KeptProcess {
+  readonly end: (mayStay: boolean) => unknown;
+  readonly ms: number;
+}
+
 /** A serialized function and the duration of its last call. */
 interface Template {
   readonly frames: readonly Uint8Array[];
@@ -101,7 +106,7 @@ export class TaskRunner {
   /** The number of resources that tasks have left open, which only exiting would close. */
   #openResourceCount = 0;
   /** Processes that outlive the tasks which started them. */
-  readonly #keptProcesses = new Set<{ readonly end: () => unknown; readonly ms: number }>();
+  readonly #keptProcesses = new Set<KeptProcess>();
   readonly #processExitWaiters: (() => void)[] = [];
   #clockOffsetMs = 0;
   #notifiedAtMs = 0;
@@ -176,7 +181,7 @@ export class TaskRunner {
         this.signals.onAnswer(command.signal);
         return;
       case "end-processes":
-        for (const { end } of this.#keptProcesses) end();
+        void this.#endProcesses(command.mayStay);
         return;
       case "processes-ended":
         this.#processExitWaiters.shift()?.();
@@ -370,10 +375,10 @@ export class TaskRunner {
       interruption: () => this.#interruption(execution),
       cleansUp: (ms) => this.#port.sendReports({ type: "cleans-up", executionId, ms }),
       beforeExecutorEnds: (end, ms) => this.#keepProcess({ end, ms }),
-      endKeptProcesses: () =>
+      endKeptProcesses: (mayStay) =>
         new Promise((resolve) => {
           this.#processExitWaiters.push(resolve);
-          this.#port.sendReports({ type: "asks-end-processes" });
+          this.#port.sendReports({ type: "asks-end-processes", mayStay });
         }),
       retireWorker: () => this.#port.sendReports({ type: "asks-retire" }),
       beginCall: (index) => this.#port.beginCall?.(cell, index),
@@ -407,7 +412,12 @@ export class TaskRunner {
     };
   }
 
-  #keepProcess(process: { readonly end: () => unknown; readonly ms: number }): () => void {
+  async #endProcesses(mayStay: boolean): Promise<void> {
+    await Promise.allSettled([...this.#keptProcesses].map(({ end }) => end(mayStay)));
+    if (mayStay) this.#port.sendReports({ type: "processes-settled" });
+  }
+
+  #keepProcess(process: KeptProcess): () => void {
     const reportTimes = () => {
       const times = [...this.#keptProcesses].map(({ ms }) => ms);
       this.#port.sendReports({

@@ -1,0 +1,92 @@
+// Finds the Python process for a call among those of its executor thread: the process of its map, one that an
+// earlier map has left, the spare, or else a new one.
+import { pythonProcessLimits } from "../limits.js";
+import { type ProgramContext, programContext } from "../task-context.js";
+import { anyCode, callMemoryBytes, type PythonSpec, type SpareSpec } from "./python-spec.js";
+import { type ProcessCallback, SlotProcess, type ThreadProcesses } from "./slot-process.js";
+
+const thread: ThreadProcesses = { idle: new Map(), exits: new Map() };
+
+/** A process that has imported only installed packages, and belongs to no map yet. */
+let spare: SlotProcess | undefined;
+
+/** The `PythonSpec.id` of the latest maps that have had a process. */
+const begunMaps = new Set<string>();
+
+/** The last code whose modules or set-up could not run twice in a process. Trying again would waste an import. */
+let unrepeatableCode: string | undefined;
+
+const codeOf = ({ reuse, served }: PythonSpec): string =>
+  JSON.stringify([reuse, served.texts, "text" in served && served.text]);
+
+/** Keeps a spare that was started for the same code. */
+export function startSpare({ like, gracePeriodMs }: SpareSpec): void {
+  if (spare?.isSpareFor(like)) return;
+  void spare?.close();
+  spare = new SlotProcess(like, { ...programContext(), gracePeriodMs }, { thread, startMs: 0 });
+  spare.prepare();
+}
+
+export function withProcess<T>(spec: PythonSpec, use: ProcessCallback<T>): Promise<T> {
+  const context = programContext();
+  context.signal.throwIfAborted();
+  thread.activeId = spec.id;
+  const idleProcess = thread.idle.get(spec.id);
+  const result = idleProcess?.acquire()
+    ? idleProcess.use(context, use)
+    : findProcess(spec, context).then((process) => process.use(context, use));
+  context.stopsWith?.(result);
+  return result;
+}
+
+async function findProcess(given: PythonSpec, context: ProgramContext): Promise<SlotProcess> {
+  const startMs = performance.now();
+  // Wait for the previous process to release its memory, GPU and open files.
+  await thread.exits.get(given.id);
+  if (context.cannotRepeat && given.reuse !== anyCode) unrepeatableCode = codeOf(given);
+  const isUnrepeatable = unrepeatableCode !== undefined && unrepeatableCode === codeOf(given);
+  const spec = isUnrepeatable ? { ...given, reuse: undefined } : given;
+  const kept = await takeOver(spec, context, startMs);
+  if (kept !== undefined) return kept;
+  const { reuse, reason } = thread.refusal ?? {};
+  thread.refusal = undefined;
+  if (reason !== undefined && reuse === given.reuse)
+    context.write?.(`acme: the last map's process is not reused, because ${reason}\n`);
+  if (isUnrepeatable)
+    thread.refusal = { reuse: given.reuse, reason: "your modules or set-up cannot run twice in it" };
+  makeRoom(spec);
+  const candidate = spare;
+  spare = undefined;
+  if (candidate && (await candidate.adopt(spec, context, startMs))) return candidate;
+  context.signal.throwIfAborted();
+  return new SlotProcess(spec, context, { thread, startMs });
+}
+
+/**
+ * Returns the process of an earlier map, and ends those that wait for another map than this one. A map that may
+ * still be running loses its process only to a new map, or the two would take it from each other at every turn.
+ */
+async function takeOver(spec: PythonSpec, context: ProgramContext, startMs: number) {
+  const isNewMap = !begunMaps.has(spec.id);
+  begunMaps.add(spec.id);
+  if (begunMaps.size > pythonProcessLimits.knownMaps)
+    begunMaps.delete(begunMaps.values().next().value as string);
+  for (const candidate of [...thread.idle.values()]) {
+    if (!candidate.isIdle || !(isNewMap || candidate.hasEndedMap)) continue;
+    if (!candidate.mayServe(spec) || context.needsNewProcess) {
+      if (candidate.awaitsNextMap) await candidate.close();
+    } else if (await candidate.reassign(spec, context, startMs)) return candidate;
+  }
+  return undefined;
+}
+
+/** Ends the longest idle processes, unless they are few or take little from the map that needs another. */
+function makeRoom(spec: PythonSpec): void {
+  const { idlePerThread, smallIdlePerThread, keptShare } = pythonProcessLimits;
+  const idle = [...thread.idle.values()].filter((one) => one.isIdle);
+  const areSmall = () =>
+    idle.length < smallIdlePerThread &&
+    idle.reduce((sum, one) => sum + one.keptBytes, 0) <= keptShare * callMemoryBytes(spec) &&
+    !idle.some((one) => one.usesGpu());
+  while (idle.length >= idlePerThread && !areSmall()) void idle.shift()?.close();
+}
