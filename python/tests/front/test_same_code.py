@@ -4,6 +4,7 @@ import atexit
 import concurrent.futures
 import contextlib
 import decimal
+import fcntl
 import io
 import os
 import random
@@ -191,17 +192,13 @@ class SameCode(WithLibrary):
             elif kind == "child":
                 a_library.child = subprocess.Popen(["sleep", "60"])
             elif kind == "lock":
-                import h5py
-
-                a_library.file = h5py.File("data.h5")
+                a_library.file = open(__file__)
+                fcntl.flock(a_library.file, fcntl.LOCK_SH)
             else:
                 with concurrent.futures.ThreadPoolExecutor() as pool, tempfile.TemporaryDirectory():
                     pool.submit(write)
             return os.getpid()
 
-        import h5py
-
-        h5py.File("data.h5", "w").close()
         for kind in "file", "thread", "handler", "child", "lock", "nothing":
             with self.subTest(kind):
                 [process] = results(leave, [kind], output_dir=f"of-{kind}")

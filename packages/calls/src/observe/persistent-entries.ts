@@ -46,6 +46,26 @@ function pathContainsValue(path: string, text: string): boolean {
   return false;
 }
 
+function valuesInPath(path: string, texts: InputTexts, cwd: string): string[] {
+  const relativePath = path.startsWith(`${cwd}/`) ? path.slice(cwd.length + 1) : path;
+  return [...texts].filter((text) => {
+    // Strip the extension, so that the digit in `.h5` or `.mp3` does not match an input.
+    const location =
+      text.includes(".") || text.startsWith("/") ? relativePath : relativePath.replace(/\.\w+$/, "");
+    return pathContainsValue(text.startsWith("/") ? path : location, text);
+  });
+}
+
+/** Whether the path of an entry contains one of these arguments. */
+export function hasNamedEntry(
+  entries: readonly Dependency[],
+  args: readonly unknown[],
+  cwd: string,
+): boolean {
+  const texts = inputTexts(entries.length > 0 ? args : []);
+  return entries.some(([, path]) => valuesInPath(path, texts, cwd).length > 0);
+}
+
 /** A file whose path contains argument values of the call that opened it. */
 interface NamedFile {
   readonly read: Dependency;
@@ -185,17 +205,7 @@ export class PersistentEntries {
   }
 
   #namedFile(read: Dependency, texts: InputTexts): NamedFile {
-    const [, path] = read;
-    const relativePath = path.startsWith(`${this.#cwd}/`) ? path.slice(this.#cwd.length + 1) : path;
-    const values = [...texts].filter((text) => {
-      // Strip the extension, so that the digit in `.h5` or `.mp3` does not match an input.
-      const location =
-        text.includes(".") || text.startsWith("/")
-          ? relativePath
-          : relativePath.replace(/\.\w+$/, "");
-      return pathContainsValue(text.startsWith("/") ? path : location, text);
-    });
-    return { read, values };
+    return { read, values: valuesInPath(read[1], texts, this.#cwd) };
   }
 
   /**

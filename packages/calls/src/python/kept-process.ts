@@ -9,6 +9,7 @@ import { orElse } from "@acme/runtime/values";
 import { pythonProcessLimits } from "../limits.js";
 import { SeenFolders } from "../observe/current-state.js";
 import { fileActivity } from "../observe/file-activity.js";
+import { hasNamedEntry } from "../observe/persistent-entries.js";
 import { ProcessReads } from "../observe/process-reads.js";
 import { parseRecords } from "../observe/record-file.js";
 import { UserFiles } from "../observe/user-files.js";
@@ -65,9 +66,9 @@ export class KeptProcess {
 
   /** @param isRecorded - whether the next map records its files */
   async reset(next: PythonSpec, isRecorded: boolean): Promise<string | undefined> {
-    // They would all count for every call, and an edit would outdate more results than in one long map.
-    if (isRecorded && next.reuse !== anyCode && this.reads.hasUnrecordedCalls)
-      return "it has read files for a map that stored no results";
+    // Such a file would count for every call, and an edit would outdate more results than in one long map.
+    if (isRecorded && next.reuse !== anyCode && this.reads.hasNamedUnrecorded)
+      return "it has read the files of inputs for a map that stored no results";
     return (
       (await this.unload()) ??
       this.#memoryBlocker(next) ??
@@ -100,17 +101,19 @@ export class KeptReads extends ProcessReads {
   readonly #otherFiles = new Map<string, FileStamp>();
   /** The first reason why the process may have read further files. */
   gap: string | undefined;
-  /** Whether calls have added to the entries of maps without a run folder. */
-  hasUnrecordedCalls = false;
+  /** Whether an entry of those maps is named by the arguments of its call. */
+  hasNamedUnrecorded = false;
 
   constructor(cwd: string) {
     super();
     this.#cwd = cwd;
   }
 
-  /** @param isRecorded - whether a run records these files itself */
-  addFiles(files: ObservedFiles, served: ServedFunction, isRecorded: boolean): void {
-    const { records, modules, isImport } = files;
+  /**
+   * @param isRecorded - whether a run records these files itself
+   * @param inputs - those of the call that has used them
+   */
+  addFiles({ records, modules }: ObservedFiles, served: ServedFunction, isRecorded: boolean, inputs: readonly unknown[] = []): void {
     this.gap ??= records.unavailable;
     const { text, env, startMs, project } = records;
     for (const [path] of modules) this.#modules.add(path);
@@ -135,11 +138,11 @@ export class KeptReads extends ProcessReads {
     this.gap ??= gaps[0];
     const newEntries = this.add([...used, ...loaded], startMs);
     if (!isRecorded) this.#unrecorded = this.#unrecorded.concat(newEntries);
-    this.hasUnrecordedCalls ||= !isRecorded && !isImport && newEntries.length > 0;
-    const inputs = new Set([...used, ...loaded].map(([, path]) => path));
+    this.hasNamedUnrecorded ||= !isRecorded && hasNamedEntry(newEntries, inputs, this.#cwd);
+    const known = new Set([...used, ...loaded].map(([, path]) => path));
     for (const [path] of outputs) this.#otherFiles.delete(path);
     for (const { kind, path } of parseRecords(text)) {
-      if (kind !== "R" || inputs.has(path) || this.#otherFiles.has(path)) continue;
+      if (kind !== "R" || known.has(path) || this.#otherFiles.has(path)) continue;
       const stamp = isExcluded(path) ? undefined : stampOf(path);
       if (stamp !== undefined) this.#otherFiles.set(path, stamp);
     }
@@ -160,7 +163,7 @@ export class KeptReads extends ProcessReads {
   }
 
   takeUnrecorded(): Dependency[] {
-    this.hasUnrecordedCalls = false;
+    this.hasNamedUnrecorded = false;
     return this.#unrecorded.splice(0);
   }
 }

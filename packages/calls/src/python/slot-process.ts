@@ -349,7 +349,7 @@ export class SlotProcess {
       unfollow?.();
       context.pythonMs = this.#python.durationMs;
       context.warned = this.#python.warned;
-      this.#reportFiles(false);
+      this.#reportFiles(false, inputs);
       if (!this.#mustRetire && !this.#python.hasEnded && this.#hasGrownTooLarge()) {
         this.#mustRetire = true;
         context.warn?.(
@@ -373,11 +373,11 @@ export class SlotProcess {
     return { modules: [], wroteNothing: false, ...files, records, isImport };
   }
 
-  #reportFiles(isImport: boolean): void {
+  #reportFiles(isImport: boolean, inputs?: readonly unknown[]): void {
     const observed = this.#collectFiles(isImport);
     const { files: watch } = this.#context;
     const unrecorded = watch && isImport ? this.#kept?.reads.takeUnrecorded() : undefined;
-    this.#kept?.reads.addFiles(observed, this.#spec.served, watch !== undefined);
+    this.#kept?.reads.addFiles(observed, this.#spec.served, watch !== undefined, inputs);
     watch?.observe(this, { ...observed, unrecorded });
     for (const { name, inCall, inKernel } of this.#python.files?.mismatches ?? []) {
       this.#mismatches.push(`${name} ${inCall} where the kernel has loaded ${inKernel}`);
