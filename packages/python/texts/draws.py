@@ -246,11 +246,20 @@ class Draws:
             self.watch(name, generator)
 
 
+#: The modules that were found not to be the user's. Large packages have thousands.
+_installed: set[str] = set()
+
+
 def module_variables(own_module: str) -> Iterator[tuple[str, Any]]:
-    for module_name, module in list(sys.modules.items()):
+    names = [one for one in list(sys.modules) if one not in _installed or one == own_module]
+    for module_name in names:
+        module = sys.modules.get(module_name)
         if type(module) is not types.ModuleType:
             continue
-        is_users = _is_users(vars(module).get("__file__")) and not module_name.startswith("_acme.")
+        path = vars(module).get("__file__")
+        is_users = _is_users(path) and not module_name.startswith("_acme.")
+        if path is not None and not is_users:
+            _installed.add(module_name)
         if module_name == own_module or (is_users and module_name != "__main__"):
             yield from variables_of(module_name, vars(module))
 

@@ -48,6 +48,8 @@ class Observer:
         self.copy_to: Callable[[Record], None] | None = None
         #: Receives each file of a library that is opened for reading. These get no records.
         self.on_library_read: Callable[[str], None] = lambda _path: None
+        #: Made when the first function is loaded.
+        self.imports: Imports | None = None
         self.caches = Caches(places)
         self.variables = environment.VariableReads(places, self.note)
         self.code_uses = code_use.CodeUses(self.note, lambda: self.is_child)
@@ -259,7 +261,8 @@ class Reports:
         self._library = library
         self._is_first = True
         self._stored = stored
-        self._imports = Imports(observer, in_kernel)
+        self._imports = observer.imports = observer.imports or Imports(observer)
+        self._imports.begin_map(in_kernel)
         #: The hash of each imported module of the user's by path, or None if it was stored.
         self.modules: dict[str, str | None] = {}
         self._counters = _open_counters()
@@ -353,10 +356,10 @@ class Reports:
 class Imports:
     """Tracks new entries in ``sys.modules`` and the versions of their packages."""
 
-    def __init__(self, observer: Observer, in_kernel: Mapping[str, str]) -> None:
+    def __init__(self, observer: Observer) -> None:
         self._places = observer.places
         self._startup_modules = observer.startup_modules | search_path.startup_modules
-        self._in_kernel = in_kernel
+        self._in_kernel: Mapping[str, str] = {}
         #: The packages whose version is not the one that the kernel has loaded.
         self.mismatches: list[dict[str, str]] = []
         self._names: set[str] = set()
@@ -364,6 +367,22 @@ class Imports:
         #: The top-level names that need no further record.
         self._packages = set(OWN_PACKAGES)
         self._versions = versions.Versions()
+        self._loaded_versions: dict[str, str] = {}
+        #: The records of all maps, and how many of them the current map has got.
+        self._records: list[Record] = []
+        self._reported_count = 0
+
+    def begin_map(self, in_kernel: Mapping[str, str]) -> None:
+        """The modules that earlier maps have left are reported again, but not examined again."""
+        self._in_kernel, self.mismatches = in_kernel, []
+        self._names.intersection_update(sys.modules)
+        self._count = self._reported_count = 0
+        for name, version in self._loaded_versions.items():
+            self._compare(name, version)
+
+    def _compare(self, name: str, version: str) -> None:
+        if (in_kernel := self._in_kernel.get(name, version)) != version:
+            self.mismatches.append({"name": name, "inCall": version, "inKernel": in_kernel})
 
     def scan(self) -> list[Record]:
         """Returns records for the new packages, and for the user's modules that have no source."""
@@ -371,7 +390,7 @@ class Imports:
             return []
         modules = sys.modules.copy()
         self._count = len(modules)
-        found: list[Record] = []
+        found = self._records
         for name in [one for one in modules if one not in self._names]:
             # A package that a .pth file has imported counts once more of it is imported.
             package = name.partition(".")[0]
@@ -385,13 +404,14 @@ class Imports:
             if not isinstance(path, str):
                 continue
             if version := self._versions.of(name, members):
-                if (in_kernel := self._in_kernel.get(name, version)) != version:
-                    self.mismatches.append({"name": name, "inCall": version, "inKernel": in_kernel})
+                self._loaded_versions[name] = version
+                self._compare(name, version)
             elif not path.endswith(".py") and self._places.is_users_module(os.path.abspath(path)):
                 if version := records.version_of(path):
                     found.append(("C" + version, self._places.absolute(path), ""))
         self._names = set(modules)
-        return found
+        start, self._reported_count = self._reported_count, len(found)
+        return found[start:]
 
 
 def _place_of(module: object) -> str | None:

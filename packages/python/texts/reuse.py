@@ -171,7 +171,8 @@ class Reuse:
             self._add_stamp(path)
 
     def _add_stamp(self, path: str) -> None:
-        if path not in self._stamps:
+        # Cached bytecode follows from its source.
+        if path not in self._stamps and "/__pycache__/" not in path:
             self._stamps[path] = stamp(path)
 
     def _is_users(self, module: Any) -> bool:

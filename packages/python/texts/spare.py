@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import importlib
 import os
 import sys
@@ -16,6 +17,8 @@ from .openers import Opener
 KERNEL_FOLDERS = ("/proc/", "/sys/", "/dev/")
 
 _stat = os.stat
+#: The observer replaces ``_stat`` too. Its wrapper is slow for the thousands of files of packages.
+_plain_stat = functools.partial(os.stat)
 
 
 class Spare:
@@ -80,7 +83,7 @@ class Spare:
 def stamp(path: str) -> tuple[int, int] | None:
     """The change time and inode of a file or folder, or None if it is missing."""
     try:
-        status = _stat(path)
+        status = _plain_stat(path)
     except OSError:
         return None
     return status.st_ctime_ns, status.st_ino
