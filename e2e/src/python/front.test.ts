@@ -86,11 +86,21 @@ it("reuses processes for the same code, and for any when asked", { timeout: 300_
 itInSoak(
   "process reuse handles pools, extensions and open files",
   { timeout: 600_000 },
-  (context) => expectFrontTests(pythonFor(context), "test_reuse.SpecialCases", "test_same_code.OnSharedWorkers"),
+  (context) =>
+    expectFrontTests(
+      pythonFor(context),
+      "test_reuse.SpecialCases",
+      "test_same_code.OnSharedWorkers",
+    ),
 );
 
 itInSoak("process reuse changes no result in 200 random steps", { timeout: 1_800_000 }, (context) =>
-  expectFrontTests(pythonFor(context), "test_reuse_sequence", "test_reuse.Memory", "test_reuse.MemoryByDefault"),
+  expectFrontTests(
+    pythonFor(context),
+    "test_reuse_sequence",
+    "test_reuse.Memory",
+    "test_reuse.MemoryByDefault",
+  ),
 );
 
 it("works as a joblib backend", { timeout: 300_000 }, (context) =>

@@ -50,7 +50,10 @@ test("a file that a map's shared argument names counts only for later maps with 
   const process = new PersistentEntries("/p7");
   const map = (subject: string, ...opened: string[]) => {
     process.beginMap([subject]);
-    const used = process.addCall(opened.map((name) => read(name)), [7]);
+    const used = process.addCall(
+      opened.map((name) => read(name)),
+      [7],
+    );
     return [...new Set(names([...used, ...process.entries]))].sort();
   };
   expect(map("a", "atlas.nii", "a.txt", "a/7.csv")).toEqual(["a.txt", "a/7.csv", "atlas.nii"]);

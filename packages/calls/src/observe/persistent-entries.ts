@@ -51,7 +51,9 @@ function valuesInPath(path: string, texts: InputTexts, cwd: string): string[] {
   return [...texts].filter((text) => {
     // Strip the extension, so that the digit in `.h5` or `.mp3` does not match an input.
     const location =
-      text.includes(".") || text.startsWith("/") ? relativePath : relativePath.replace(/\.\w+$/, "");
+      text.includes(".") || text.startsWith("/")
+        ? relativePath
+        : relativePath.replace(/\.\w+$/, "");
     return pathContainsValue(text.startsWith("/") ? path : location, text);
   });
 }
@@ -165,7 +167,10 @@ export class PersistentEntries {
     const ownMatches = earlierMatches.filter(({ values }) => values.some((one) => texts.has(one)));
     const sharedFiles = this.#findCoincidences([...files, ...ownMatches], texts);
     if (this.#ofLastMap.length > 0) {
-      const named = [...openedFiles.map((read) => this.#namedFile(read, allTexts)), ...earlierMatches];
+      const named = [
+        ...openedFiles.map((read) => this.#namedFile(read, allTexts)),
+        ...earlierMatches,
+      ];
       sharedFiles.push(...withoutCounterpart(this.#ofLastMap.splice(0), named));
     }
     for (const file of files.filter(({ read }) => !knownKeys.has(JSON.stringify(read)))) {
@@ -191,10 +196,16 @@ export class PersistentEntries {
     openedFiles: readonly Dependency[],
     inherited: readonly Dependency[],
   ): Dependency[] {
-    const cache = getOrInsert(this.#filesByCache, id, (): CachedFiles => ({ all: new Map(), pending: new Set() }));
+    const cache = getOrInsert(
+      this.#filesByCache,
+      id,
+      (): CachedFiles => ({ all: new Map(), pending: new Set() }),
+    );
     const { all, pending } = cache;
     const isExplained = hits <= inherited.filter(([, path]) => pending.has(path)).length;
-    const unexplainedReads = isExplained ? [] : [...pending].map((path) => all.get(path) as Dependency);
+    const unexplainedReads = isExplained
+      ? []
+      : [...pending].map((path) => all.get(path) as Dependency);
     if (!isExplained) pending.clear();
     const added = new Set(paths);
     for (const read of openedFiles.filter(([, path]) => added.has(path))) {

@@ -57,10 +57,14 @@ const isForeign = (path: string): boolean =>
 function toPathPrefixes(folders: readonly string[]): string[] {
   const forms = folders.flatMap((one) => [
     resolve(one),
-    orElse(() => realpathSync(one), resolve(one)),
+    // Most do not exist, and exceptions are slow.
+    existsSync(one) ? orElse(() => realpathSync(one), resolve(one)) : resolve(one),
   ]);
   return [...new Set(forms)].flatMap((form) => (form === "/" ? [] : `${form}/`));
 }
+
+/** The usual folders of the system and of tools, by home folder. Resolving them would slow each small map. */
+const standardPrefixes = new Map<string, string[]>();
 
 /**
  * - `temporary`: the user's, in a temporary folder that the submitting machine had before the run.
@@ -99,11 +103,15 @@ export class UserFiles {
     this.#run = run;
     this.#isSubmitter = (run.machine ?? machineId()) === machineId();
     this.#projectPrefixes = toPathPrefixes(project);
-    this.#systemFolders = toPathPrefixes([
-      ...known.systemFolders,
-      ...known.toolFolders.map((one) => join(homedir(), one)),
-      ...pathsFromEnv(known.softwareVariables),
-    ]);
+    this.#systemFolders = [
+      ...getOrInsert(standardPrefixes, homedir(), () =>
+        toPathPrefixes([
+          ...known.systemFolders,
+          ...known.toolFolders.map((one) => join(homedir(), one)),
+        ]),
+      ),
+      ...toPathPrefixes(pathsFromEnv(known.softwareVariables)),
+    ];
     this.#cacheFolders = toPathPrefixes(
       pathsFromEnv(known.cacheVariables).flatMap((one) =>
         known.cacheName.test(basename(one))

@@ -113,7 +113,12 @@ export class KeptReads extends ProcessReads {
    * @param isRecorded - whether a run records these files itself
    * @param inputs - those of the call that has used them
    */
-  addFiles({ records, modules }: ObservedFiles, served: ServedFunction, isRecorded: boolean, inputs: readonly unknown[] = []): void {
+  addFiles(
+    { records, modules }: ObservedFiles,
+    served: ServedFunction,
+    isRecorded: boolean,
+    inputs: readonly unknown[] = [],
+  ): void {
     this.gap ??= records.unavailable;
     const { text, env, startMs, project } = records;
     for (const [path] of modules) this.#modules.add(path);
@@ -143,7 +148,8 @@ export class KeptReads extends ProcessReads {
     for (const [path] of outputs) this.#otherFiles.delete(path);
     for (const { kind, path } of parseRecords(text)) {
       if (kind !== "R" || known.has(path) || this.#otherFiles.has(path)) continue;
-      const stamp = isExcluded(path) ? undefined : stampOf(path);
+      // Python compares the sources of its modules.
+      const stamp = isExcluded(path) || path.includes("/__pycache__/") ? undefined : stampOf(path);
       if (stamp !== undefined) this.#otherFiles.set(path, stamp);
     }
   }

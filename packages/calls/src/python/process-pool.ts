@@ -1,5 +1,6 @@
 // Finds the Python process for a call among those of its executor thread: the process of its map, one that an
 // earlier map has left, the spare, or else a new one.
+import { runningTask } from "@acme/runtime/task";
 import { pythonProcessLimits } from "../limits.js";
 import { type ProgramContext, programContext } from "../task-context.js";
 import { anyCode, callMemoryBytes, type PythonSpec, type SpareSpec } from "./python-spec.js";
@@ -45,7 +46,9 @@ async function findProcess(given: PythonSpec, context: ProgramContext): Promise<
   await thread.exits.get(given.id);
   if (context.cannotRepeat && given.reuse !== anyCode) unrepeatableCode = codeOf(given);
   const isUnrepeatable = unrepeatableCode !== undefined && unrepeatableCode === codeOf(given);
-  const spec = isUnrepeatable ? { ...given, reuse: undefined } : given;
+  // Outside a worker, nothing tells a process that its map has ended.
+  const isOutside = runningTask() === undefined && given.reuse !== anyCode;
+  const spec = isUnrepeatable || isOutside ? { ...given, reuse: undefined } : given;
   const kept = await takeOver(spec, context, startMs);
   if (kept !== undefined) return kept;
   const { reuse, reason } = thread.refusal ?? {};
@@ -53,7 +56,10 @@ async function findProcess(given: PythonSpec, context: ProgramContext): Promise<
   if (reason !== undefined && reuse === given.reuse)
     context.write?.(`acme: the last map's process is not reused, because ${reason}\n`);
   if (isUnrepeatable)
-    thread.refusal = { reuse: given.reuse, reason: "your modules or set-up cannot run twice in it" };
+    thread.refusal = {
+      reuse: given.reuse,
+      reason: "your modules or set-up cannot run twice in it",
+    };
   makeRoom(spec);
   const candidate = spare;
   spare = undefined;

@@ -3,9 +3,9 @@
 import { runningTask } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
 import { setCallVariables } from "../call-variables.js";
+import { startSpare, withProcess } from "./process-pool.js";
 import type { PythonReport, PythonResult } from "./python-result.js";
 import type { PythonSpec, SpareSpec } from "./python-spec.js";
-import { startSpare, withProcess } from "./process-pool.js";
 
 /**
  * Imports the function, unless it is already imported.

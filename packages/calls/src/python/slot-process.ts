@@ -11,7 +11,7 @@ import { UsageMeter } from "../command/usage-meter.js";
 import { isOutOfMemory } from "../errors.js";
 import { pythonProcessLimits } from "../limits.js";
 import { ObservedStart } from "../observe/observed-start.js";
-import { type ObservedFiles, type ProgramContext } from "../task-context.js";
+import type { ObservedFiles, ProgramContext } from "../task-context.js";
 import { KeptProcess, usesGpu } from "./kept-process.js";
 import { ProcessGrowth } from "./process-growth.js";
 import {
@@ -204,9 +204,9 @@ export class SlotProcess {
 
   /** Unloads the map of an idle process, which then waits for the next map or else exits. */
   async #endMap(): Promise<void> {
-    if (!this.isIdle || this.awaitsNextMap) return;
+    if (!this.isIdle || this.#spec.reuse === anyCode) return this.#ended;
     if (this.#kept === undefined) return this.close();
-    this.#closeAfter(pythonProcessLimits.keptMs);
+    if (!this.hasEndedMap) this.#closeAfter(pythonProcessLimits.keptMs);
     const reason = await this.#kept.unload();
     if (reason === undefined) return;
     this.#thread.refusal = { reuse: this.#spec.reuse, reason };

@@ -14,7 +14,7 @@ import {
 } from "@acme/calls";
 import { decodePython, loadConfig } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
-import { type PythonCallRules, type ServedFunction, readPythonPickle } from "@acme/python";
+import { type PythonCallRules, readPythonPickle, type ServedFunction } from "@acme/python";
 import { readSource, type Source } from "@acme/runs";
 import { programArguments } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
