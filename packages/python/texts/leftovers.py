@@ -5,6 +5,7 @@ from __future__ import annotations
 import atexit
 import contextlib
 import functools
+import inspect
 import os
 import stat
 import sys
@@ -17,9 +18,7 @@ from .places import Places
 from .user_changes import call_after, is_called_by_package
 
 # The observer's hooks would take these lookups for the user's.
-_open, _listdir, _readlink = (
-    getattr(one, "__wrapped__", one) for one in (os.open, os.listdir, os.readlink)
-)
+_open, _listdir = inspect.unwrap(os.open), inspect.unwrap(os.listdir)
 #: Enough for the start of a descriptor's information, and of a command line.
 READ_BYTES = 4096
 
@@ -32,7 +31,7 @@ class Leftovers:
         self._has_exit_handler = False
         self._own_files = {path for path, _ in _open_files()}
         call_after(threading.Thread, "start", self._note_thread)
-        register = atexit.register
+        register: Any = atexit.register
 
         @functools.wraps(register)
         def noting(*args: Any, **keywords: Any) -> Any:
@@ -72,7 +71,7 @@ def _open_files() -> Iterator[tuple[str, str]]:
         with contextlib.suppress(OSError):
             status = os.fstat(int(number))
             if stat.S_ISREG(status.st_mode) and status.st_nlink > 0:
-                yield _readlink(f"/proc/self/fd/{number}"), _text(f"/proc/self/fdinfo/{number}")
+                yield os.readlink(f"/proc/self/fd/{number}"), _text(f"/proc/self/fdinfo/{number}")
 
 
 def _children() -> Iterator[str]:

@@ -119,7 +119,8 @@ class SameCode(WithLibrary):
         ]
         with decimal.localcontext(), np.printoptions():
             [expected] = map(list, results(probe))
-            for at, (change, argument, expected[at]) in enumerate(changes):  # noqa: B020
+            for at, (change, argument, value) in enumerate(changes):
+                expected[at] = value
                 change(argument)
                 self.assertEqual(results(probe), [tuple(expected)])
 

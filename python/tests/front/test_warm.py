@@ -1,4 +1,4 @@
-"""Local workers stay between maps, and yet no map with new processes sees the state of an earlier one."""
+"""Local workers stay between maps, and yet new processes see no state of an earlier map."""
 
 import concurrent.futures
 import contextlib
