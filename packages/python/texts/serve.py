@@ -24,6 +24,7 @@ import stat
 import sys
 import time
 import traceback
+import weakref
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
@@ -167,7 +168,12 @@ class Calls:
         self.holds_arrays = False
         self._ending = ending
         self._finder = modules.StoredModules({}, {})
-        self._finder.listeners.append(lambda *code: self.streams and self.streams.note_code(*code))
+        # The import hooks outlive the last garbage collection. If they held the function, the
+        # files in its module's variables would never be flushed.
+        this = weakref.ref(self)
+        self._finder.listeners.append(
+            lambda *code: (streams := getattr(this(), "streams", None)) and streams.note_code(*code)
+        )
         self._observer: Any = None
         #: A duplicate of stderr for markers, since a call may redirect the original.
         self._output = os.dup(2)
