@@ -105,6 +105,8 @@ class Answers:
                 has_result = request["op"] == "call" and head["outcome"] == "done"
                 head["files"] = reports and reports.take(has_result)
                 sent_bytes = len(body) + sum(buffer.nbytes for buffer in sent)
+                if request["op"] == "unload":
+                    self._usage.forget()
                 head["usage"] = self._usage.take(sent_bytes + sum(one.nbytes for one in kept))
                 room -= sent_bytes
                 has_grown = head["usage"]["keptBytes"] >= limits.get("keptBytes", math.inf)
@@ -424,6 +426,10 @@ class Usage:
         unit = 1 if sys.platform == "darwin" else 1024
         kept = max(0, self._resident * unit - answer_bytes)
         return {"cpuMs": seconds * 1000, "peakBytes": peak * unit, "keptBytes": kept}
+
+    def forget(self) -> None:
+        """Forces a new reading, after memory was freed."""
+        self._faults = -1
 
     def _read_memory(self, peak: int) -> int:
         """Records the resident memory, and returns its peak since the previous reading."""

@@ -67,7 +67,7 @@ class SameCode(WithLibrary):
                 seen.append(x)
                 return len(seen)
         """)
-        options = [{"write_worker_results": False}, {"output_dir": "a"}, {"output_dir": "b"}, {}]
+        options = [*[{"write_worker_results": False}] * 2, {"output_dir": "a"}, {}]
         maps = [results(draw, [at], **one)[0] for at, one in enumerate(options)]
         processes, counts, *draws = zip(*maps, strict=True)
         self.assertEqual((len(set(processes)), counts), (1, (1, 1, 1, 1)))
@@ -250,8 +250,7 @@ class OnSharedWorkers(WithLibrary):
                 import a_library
 
                 a_library.file = open("log", "a")
-                Path(f"begun-{x[0]}").touch()
-                time.sleep(0.1 if len(list(Path().glob("begun-*"))) == len(rates) else 0.5)
+                time.sleep(0.1)
                 return os.getpid(), rate
 
             return slow

@@ -59,7 +59,7 @@ export class KeptProcess {
       return `not all its files were observed (${gap})`;
     // Finalizers run now, and get as long as they would at the exit.
     const timer = setTimeout(() => this.#python.kill(), this.#graceMs);
-    const reason = await this.#ask(this.#python.unload());
+    const reason = await this.#ask(this.#python.unload(), this.#spec);
     clearTimeout(timer);
     return reason ?? this.#memoryBlocker(this.#spec);
   }
@@ -73,13 +73,13 @@ export class KeptProcess {
       (await this.unload()) ??
       this.#memoryBlocker(next) ??
       this.reads.reuseBlocker() ??
-      (await this.#ask(this.#python.reset(next.served)))
+      (await this.#ask(this.#python.reset(next.served), next))
     );
   }
 
-  async #ask(answer: Promise<string | undefined>): Promise<string | undefined> {
+  async #ask(answer: Promise<string | undefined>, { served }: PythonSpec): Promise<string | undefined> {
     const reason = await answer.catch(() => "it has died");
-    this.reads.addFiles(this.#collectFiles(), this.#spec.served, true);
+    this.reads.addFiles(this.#collectFiles(), served, true);
     return reason;
   }
 
