@@ -12,6 +12,7 @@ and the set-up must have the same effect as in a new process (``repeats.py``).
 from __future__ import annotations
 
 import _io
+import atexit
 import contextlib
 import dis
 import gc
@@ -74,6 +75,8 @@ class Reuse:
         self._add_installed(dict(sys.modules))
         finder.listeners.append(self._note_code)
         observer.on_library_read = self._add_stamp
+        # Frozen objects would not be collected at the exit, and their files not be closed.
+        atexit.register(gc.unfreeze)
 
     def note_load(self) -> None:
         self.repeats.confirm()

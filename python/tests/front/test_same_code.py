@@ -202,6 +202,9 @@ class SameCode(WithLibrary):
 
         for kind in "file", "thread", "handler", "child", "lock", "nothing":
             with self.subTest(kind):
+                if kind == "file":
+                    # The exit of a reused process must flush it too.
+                    results(leave, ["nothing"])
                 [process] = results(leave, [kind], output_dir=f"of-{kind}")
                 self.assertEqual(is_running(process), kind == "nothing")
                 self.assertEqual(read(kind), "" if kind in ("child", "lock") else "done")
