@@ -77,7 +77,10 @@ export class KeptProcess {
     );
   }
 
-  async #ask(answer: Promise<string | undefined>, { served }: PythonSpec): Promise<string | undefined> {
+  async #ask(
+    answer: Promise<string | undefined>,
+    { served }: PythonSpec,
+  ): Promise<string | undefined> {
     const reason = await answer.catch(() => "it has died");
     this.reads.addFiles(this.#collectFiles(), served, true);
     return reason;
