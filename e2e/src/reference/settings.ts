@@ -19,7 +19,7 @@ export const clientSettings: readonly Setting[] = [
   [
     "map.reuse-processes",
     "none",
-    "Whether maps [reuse Python processes](python-processes.md#reusing-processes). If not set, those with the same code do.",
+    "Whether maps [reuse Python processes](python-processes.md#reusing-processes). By default, for the same code.",
   ],
   [
     "distributed.dashboard.link",
