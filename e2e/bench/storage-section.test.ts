@@ -20,7 +20,6 @@ const figures: Result["figures"] = {
   "CPU time (s)": { acme: spread(6), floor: spread(4) },
   "first map (s)": { acme: spread(2), joblib: spread(1) },
   "later map (s)": { acme: spread(0.2), dask: spread(0.3), joblib: spread(0.01) },
-  "later map in new processes (s)": { acme: spread(4) },
 };
 
 const table = tableOf({ systems: ["acme", "dask", "floor", "joblib", "node"], figures });

@@ -241,8 +241,6 @@ export type ServeEvent =
       readonly failed: number;
       /** How many of the successful calls had their results before this map began. */
       readonly resumed?: number | undefined;
-      /** The longest time that a call has waited for the imports of large packages. */
-      readonly importMs?: number | undefined;
       /** With the option `listsFinished`, the positions whose results were stored since the last event. */
       readonly finished?: readonly number[] | undefined;
       readonly firstFailure?: string | undefined;

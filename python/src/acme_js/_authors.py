@@ -17,6 +17,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from acme_js._library_reach import absolute_imports
+from acme_js._history import program_stack
 from acme_js._module_files import ModuleFile, process_start
 from acme_js._modules import UsersModules
 from acme_js._programs import definitions, generators
@@ -74,7 +75,7 @@ class Authors:
         self._modules = {id(x): name for name, one in sources.items() for x in one.functions}
         #: The modules that the program imports or is running, and the variables of each class.
         self._near = {name for one in cells for name in one.imported}
-        self._near.update(str(x.f_globals.get("__name__")).rpartition(".")[2] for x in _frames())
+        self._near.update(str(x.f_globals.get("__name__")).rpartition(".")[2] for x in program_stack())
         self._instances = _instances(reach.variables)
         others = [one.top for name, one in sources.items() if name not in repeated]
         #: What the program plainly does. In a large package, names soon lead to all of its code.
@@ -247,15 +248,8 @@ def _cell(text: str) -> Source:
 
 def _running_functions() -> set[str]:
     """A framework may have called the program's function, as Hydra and pytest do."""
-    return {one.f_code.co_name for one in _frames() if _is_programs(one.f_globals)}
+    return {one.f_code.co_name for one in program_stack() if _is_programs(one.f_globals)}
 
 
 def _is_programs(scope: dict[str, Any]) -> bool:
     return scope.get("__package__") != "acme_js" and not definitions.is_installed(scope)
-
-
-def _frames() -> Iterator[types.FrameType]:
-    frame: types.FrameType | None = sys._getframe()
-    while frame is not None:
-        yield frame
-        frame = frame.f_back

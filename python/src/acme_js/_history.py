@@ -95,7 +95,7 @@ class History:
 
     def add_program(self) -> None:
         main = vars(sys.modules["__main__"])
-        frames = [one for one in _stack() if is_users_scope(one.f_globals)]
+        frames = [one for one in program_stack() if is_users_scope(one.f_globals)]
         running = [x.f_lineno for x in frames if x.f_globals is main and _is_module(x)]
         cells = program_texts() if is_users_scope(main) else []
         failed = _failed_lines()
@@ -269,7 +269,7 @@ def _holds(condition: Condition, scope: Scope, position: int) -> bool | None:
     return None
 
 
-def _stack() -> Iterator[types.FrameType]:
+def program_stack() -> Iterator[types.FrameType]:
     """The frames of the main thread and then of this one, from the outermost on."""
     frames = sys._current_frames()
     for thread in dict.fromkeys([threading.main_thread().ident, threading.get_ident()]):

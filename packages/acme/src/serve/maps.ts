@@ -141,7 +141,7 @@ function toProgressEvent(
   { report, dashboard }: MapRun<unknown, Output>,
   finished?: number[],
 ): ServeEvent {
-  const { total, done, failed, resumed, failures, importMs } = report;
+  const { total, done, failed, resumed, failures } = report;
   const [firstFailure] = failures;
   const text =
     firstFailure &&
@@ -152,7 +152,6 @@ function toProgressEvent(
     done,
     failed,
     resumed,
-    importMs,
     finished,
     firstFailure: text && shortenEnd(text, commandLimits.errorChars),
     dashboard: dashboard?.link,
