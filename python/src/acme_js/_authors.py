@@ -13,11 +13,11 @@ import itertools
 import sys
 import time
 import types
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from typing import Any
 
-from acme_js._library_reach import absolute_imports
 from acme_js._history import program_stack
+from acme_js._library_reach import absolute_imports
 from acme_js._module_files import ModuleFile, process_start
 from acme_js._modules import UsersModules
 from acme_js._programs import definitions, generators
@@ -75,7 +75,8 @@ class Authors:
         self._modules = {id(x): name for name, one in sources.items() for x in one.functions}
         #: The modules that the program imports or is running, and the variables of each class.
         self._near = {name for one in cells for name in one.imported}
-        self._near.update(str(x.f_globals.get("__name__")).rpartition(".")[2] for x in program_stack())
+        running = (str(one.f_globals.get("__name__")) for one in program_stack())
+        self._near.update(name.rpartition(".")[2] for name in running)
         self._instances = _instances(reach.variables)
         others = [one.top for name, one in sources.items() if name not in repeated]
         #: What the program plainly does. In a large package, names soon lead to all of its code.

@@ -1,4 +1,4 @@
-"""Sends submitted calls to ``acme serve`` when a worker is nearly free, and completes their futures.
+"""Sends submitted calls when a worker is nearly free, and completes their futures.
 
 A call that has not been sent can still be cancelled, as in the standard library.
 """

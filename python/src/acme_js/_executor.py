@@ -71,7 +71,8 @@ class Executor(concurrent.futures.Executor):
         options = checked_for_series(options, "Executor", _NOT_OPTIONS)
         # A search makes many small calls, and a file for each would exhaust a quota.
         stored = {"pack": True} if options.get("output_dir") else {}
-        self._maps = GrowingMaps({"verbose": False, **stored, **options}, Display(shows_progress=False))
+        display = Display(shows_progress=False)
+        self._maps = GrowingMaps({"verbose": False, **stored, **options}, display)
         workers = options.get("n_workers")
         self.size = workers if isinstance(workers, int) else os.cpu_count() or 1
         self._is_shut_down = False

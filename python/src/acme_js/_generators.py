@@ -53,8 +53,9 @@ class SharedGenerators:
         self._earlier = earlier
         self.map_number = _map_count if earlier is None else earlier.map_number
         shared = _shared(fingerprints, used or {})
-        for ones in fingerprints.found.generators.values() if used is not None else ():
-            used.update(ones)
+        if used is not None:
+            for ones in fingerprints.found.generators.values():
+                used.update(ones)
         direct = set(map(id, _direct_values(fingerprints))) if shared else set()
         split = {
             key: (name, one)

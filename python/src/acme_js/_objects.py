@@ -109,7 +109,9 @@ class PickledMap:
         settings = self._map.setting_parts(self.surroundings.settings)
         return self.surroundings.added_to({**self._map.code_parts, **settings})
 
-    def split_generators(self, earlier: Children | None, used: dict[int, Any] | None = None) -> None:
+    def split_generators(
+        self, earlier: Children | None, used: dict[int, Any] | None = None
+    ) -> None:
         """Gives each call its own stream of the generators that it shares with others."""
         self.generators = SharedGenerators(self._map, earlier, used)
 

@@ -35,8 +35,8 @@ def emcee(pool):
 
 def dynesty(pool):
     import dynesty
-    rstate = np.random.default_rng(1)
-    sampler = dynesty.NestedSampler(log_likelihood, prior, 2, nlive=30, pool=pool, queue_size=2, rstate=rstate)
+    options = dict(nlive=30, queue_size=2, rstate=np.random.default_rng(1))
+    sampler = dynesty.NestedSampler(log_likelihood, prior, 2, pool=pool, **options)
     sampler.run_nested(dlogz=1, print_progress=False)
     return sampler.results.samples
 

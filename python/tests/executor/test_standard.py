@@ -5,8 +5,9 @@ classes look into the standard executors, or expect a crash to break the whole p
 """
 
 import os
-import test
 import unittest
+
+import test
 
 import acme_js
 

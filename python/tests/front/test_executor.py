@@ -69,7 +69,7 @@ class Quick(InFolder):
             settings, futures = {}, []
             for RATE in range(3):
                 settings["n"] = RATE
-                futures.append(pool.submit(lambda one: (one["n"], RATE), settings))
+                futures.append(pool.submit(lambda one: (one["n"], RATE), settings))  # noqa: B023
             self.assertEqual([one.result() for one in futures], [(0, 0), (1, 1), (2, 2)])
             self.assertEqual(list(pool.map(np.sum, reused())), [0, 1, 2])
             self.assertEqual(list(pool.map(pow, [2, 3, 4], [2, 2])), [4, 9])
