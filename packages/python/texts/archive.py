@@ -43,7 +43,7 @@ class Entries:
         self._bytes = binascii.a2b_base64(spec.get("archive", ""))
         with self._open_archive() as file:
             self._archive = zipfile.ZipFile(file)
-        self._names = set(self._archive.namelist())
+        self.names = set(self._archive.namelist())
         #: What the current call has brought along, if it was submitted to a growing map.
         self._carried: Mapping[str, Any] = {}
         #: The entries read by the previous call and by the current call.
@@ -52,7 +52,7 @@ class Entries:
         self.maps: list[weakref.ref[mmap.mmap]] = []
 
     def __contains__(self, name: str) -> bool:
-        return name in self._carried.get("entries", self._names)
+        return name in self._carried.get("entries", self.names)
 
     def begin_call(self, carried: Mapping[str, Any]) -> None:
         self._carried = carried

@@ -42,7 +42,10 @@ sent_classes: weakref.WeakValueDictionary[str, type] = weakref.WeakValueDictiona
 
 class ArchiveWriter:
     def __init__(
-        self, found: Fingerprints, archive: FolderArchive | MemoryArchive, surroundings: Surroundings
+        self,
+        found: Fingerprints,
+        archive: FolderArchive | MemoryArchive,
+        surroundings: Surroundings,
     ) -> None:
         self.found, self._surroundings = found, surroundings
         #: The ids of the fingerprinted definitions, which belong in a call's ``__main__``.

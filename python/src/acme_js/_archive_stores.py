@@ -12,7 +12,7 @@ from typing import IO, Any
 
 
 class FolderArchive(contextlib.ExitStack):
-    """Complete at the end of its ``with`` block. Only large buffers are reused from earlier maps."""
+    """Complete at the end of its ``with`` block. It reuses the large buffers of earlier maps."""
 
     def __init__(self, folder: str, syncs: bool, is_private: bool) -> None:
         super().__init__()

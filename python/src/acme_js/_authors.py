@@ -75,8 +75,8 @@ class Authors:
         self._modules = {id(x): name for name, one in sources.items() for x in one.functions}
         #: The modules that the program imports or is running, and the variables of each class.
         self._near = {name for one in cells for name in one.imported}
-        running = (str(one.f_globals.get("__name__")) for one in program_stack())
-        self._near.update(name.rpartition(".")[2] for name in running)
+        on_stack = (str(one.f_globals.get("__name__")) for one in program_stack())
+        self._near.update(name.rpartition(".")[2] for name in on_stack)
         self._instances = _instances(reach.variables)
         others = [one.top for name, one in sources.items() if name not in repeated]
         #: What the program plainly does. In a large package, names soon lead to all of its code.
