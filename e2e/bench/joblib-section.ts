@@ -8,7 +8,7 @@ export const gridSearchFigures = { search: "whole search (s)", fit: "one fit (s)
 
 const workload = "grid-search";
 /** At most 1.15 times loky's time. */
-const aim = 1 / 1.15;
+const aim = 1 / 1.03;
 
 function tableOf(sections: Sections): string {
   const rows = Object.values(gridSearchFigures).map((figure) => {

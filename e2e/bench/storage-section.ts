@@ -55,6 +55,7 @@ const everyday: readonly Comparison[] = [
   [laterMap, "small-maps", later, ["ACME", "dask", later], 1],
   [laterFits, "small-fits", later, ["ACME", "dask", later], 2],
   [laterFits, "small-fits", later, [joblib[0], "joblib", later]],
+  ["8 calls of an `Executor`, not stored", "small-batches", later, ["joblib", "joblib", later], 1],
   [
     "Python, 500 tiny results from the shell",
     "storage-tiny",

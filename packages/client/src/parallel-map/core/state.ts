@@ -182,6 +182,8 @@ export interface MapRules {
   readonly retries: RetryRules;
   /** If true, even short calls are not batched. */
   readonly neverBatch?: boolean;
+  /** Set if the program submits calls in rounds, and may wait for each round before the next. */
+  readonly hasRounds?: boolean;
   /** The worker memory that a first attempt requires, or null if there is no requirement. */
   readonly memoryBytes: number | null;
 }

@@ -453,8 +453,11 @@ function callsPerTask(state: MapState): number {
     taskCalls,
     callsIn(taskMs),
     taskBytes / Math.max(state.bytesPerCall, 1),
-    // Aim for at least two tasks per slot, so that faster slots can take more of the work.
-    Math.max(waitingCount / 2 / slots, minBatch),
+    // Aim for at least two tasks per slot, so that faster slots can take more of the work. A round gets
+    // exactly one: more cost time, and fewer leave slots idle if its calls are longer than the last round's.
+    state.rules.hasRounds
+      ? Math.ceil(waitingCount / slots)
+      : Math.max(waitingCount / 2 / slots, minBatch),
   ];
   return Math.max(1, Math.floor(Math.min(...bounds)));
 }

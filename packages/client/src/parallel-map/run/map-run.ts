@@ -118,7 +118,7 @@ export class MapRun<R, O extends Output = "files">
     try {
       this.#storage = storageRules(options);
       checkCallsPerProcess(definition);
-      this.#rules = { ...mapRules(options), ...(isHere && localRules) };
+      this.#rules = { ...mapRules(options), ...(isHere && localRules), hasRounds: !!growth };
       // Do not batch the calls of a batch script, since each may have to move to another job on its own.
       if (commandSpec(fn)?.script) this.#rules = { ...this.#rules, neverBatch: true };
       if (this.#storage.kind !== undefined) rejectTooManyCalls(inputs.count);

@@ -5,10 +5,8 @@
 import { existsSync } from "node:fs";
 import type { CallJob } from "@acme/calls";
 import {
-  argumentColumns,
   type CallList,
   type CallMetadata,
-  type ContainerContent,
   callsIn,
   dropCopied,
   ensureRoomForRecords,
@@ -29,7 +27,6 @@ import {
   type StoredResult,
   type StorePlace,
   sessionStart,
-  TakenArguments,
   taskIdAt,
   type WrittenResult,
   warningsOf,
@@ -39,7 +36,7 @@ import { cleanUpIfEmpty } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
 import type { JobSize } from "../core/state.js";
-import { InputsChangedError, type MapFailure } from "../errors/map-errors.js";
+import type { MapFailure } from "../errors/map-errors.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { CallUsages } from "../report/call-usages.js";
 import { type PlanReport, planReport } from "../rerun/plan-report.js";
@@ -52,6 +49,7 @@ import { collectLateResults } from "./late-results.js";
 import { settledCalls, skippedCalls } from "./left-out-calls.js";
 import { discardRun, type OwnedRun, openRun } from "./open-run.js";
 import { damageWarnings, fileCountWarnings, RunFileWriter } from "./run-warnings.js";
+import { SessionArguments } from "./session-arguments.js";
 import { SessionContainer } from "./session-container.js";
 import { hashLocally, type SessionFiles } from "./session-files.js";
 import { doneEntry, failedEntry, ProvenanceWriter } from "./session-records.js";
@@ -92,10 +90,7 @@ export class RunSession {
   #accepted: AcceptedPlan | undefined;
   readonly #failures = new FailuresFile();
   #location: SessionLocation | undefined;
-  /** The arguments of all calls, where they are known in advance. */
-  readonly #columns: ContainerContent["inputs"];
-  /** The arguments read so far, if the inputs are lazy. */
-  readonly #arguments: TakenArguments | undefined;
+  readonly #arguments: SessionArguments;
 
   private constructor(setup: SessionSetup) {
     const { map, run, attributes } = setup;
@@ -122,20 +117,9 @@ export class RunSession {
     }
     const codeHash = code.at(-1)?.sha256 ?? "";
     this.origin = { runId, codeHash, fsync: map.options.fsync ?? fsync, seed };
-    const inputs = argumentColumns(map.inputs);
-    const isTaken = inputs === undefined && !map.inputs.growing;
-    const taken = isTaken ? new TakenArguments(map.inputs, setup.taken) : undefined;
-    const { usages, done, room } = this;
-    this.#columns = inputs;
-    this.#arguments = taken;
-    this.container = new SessionContainer(map, run, {
-      attributes,
-      usages,
-      done,
-      taken,
-      inputs,
-      room,
-    });
+    this.#arguments = new SessionArguments(setup);
+    const sources = { attributes, usages: this.usages, done: this.done, room: this.room };
+    this.container = new SessionContainer(map, run, { ...sources, inputs: this.#arguments });
   }
 
   /**
@@ -180,7 +164,7 @@ export class RunSession {
     const { frames } = await encodeValue(this.#setup.attributes);
     const acceptance = this.#acceptRun();
     await writeFrames(storedRun.paths.attributes, frames, { replace: true, after: acceptance });
-    if (this.#columns) await recordColumns(storedRun, this.#columns);
+    if (this.#arguments.known) await recordColumns(storedRun, this.#arguments.known);
   }
 
   async #acceptRun(): Promise<void> {
@@ -367,11 +351,7 @@ export class RunSession {
    * @throws InputsChangedError if the call has a result that was computed from other arguments
    */
   recordArguments(index: number, args: () => readonly unknown[]): void {
-    if (this.done.has(index) && this.#arguments?.differs(index, args())) {
-      throw new InputsChangedError(this.paths.folder, `call ${index} has other arguments`, index);
-    }
-    // Keep the recorded arguments of a result from an earlier session.
-    if (!this.done.has(index) || !this.#arguments?.has(index)) this.#arguments?.add(index, args());
+    this.#arguments.record(index, args, this.done.has(index));
   }
 
   /** Path of one result. */
@@ -467,12 +447,7 @@ export class RunSession {
         await removeTemporaries(owner, paths.written);
         await cleanUpIfEmpty(paths.written);
       }
-      if (this.#arguments !== undefined) {
-        const { frames } = await encodeValue(this.#arguments.taken);
-        // Ignore errors such as a full disk, so that the journal is still written. The next session rereads
-        // the arguments.
-        await writeFrames(paths.taken, frames, { replace: true }).catch(() => undefined);
-      }
+      await this.#arguments.save();
       journal.add({ state: "ended", t: Date.now(), outcome });
       const synced = Promise.all([journal.sync(), this.#errors.written(), this.#runFile.written()]);
       const ended = new Date().toISOString();

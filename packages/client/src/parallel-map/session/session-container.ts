@@ -16,16 +16,13 @@ import {
   isSafeView,
   type LinkReason,
   linkResults,
-  submittedArguments,
-  type TakenArguments,
-  type TakenEntries,
-  takenColumns,
   type WrittenResult,
 } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
 import type { CallUsages } from "../report/call-usages.js";
 import { deletesPayload, type OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
+import type { SessionArguments } from "./session-arguments.js";
 import type { SessionRoom } from "./session-room.js";
 
 /** What a container is made from, besides the run. */
@@ -34,9 +31,7 @@ interface ContainerSources {
   readonly usages: CallUsages;
   /** The results by position; it grows while calls run. */
   readonly done: ReadonlyMap<number, WrittenResult>;
-  /** The arguments read so far, if the inputs are lazy. */
-  readonly taken: TakenArguments | undefined;
-  readonly inputs: ContainerContent["inputs"];
+  readonly inputs: SessionArguments;
   readonly room: SessionRoom;
 }
 
@@ -54,13 +49,13 @@ export class SessionContainer {
   readonly #run: OwnedRun;
   readonly #room: SessionRoom;
   readonly #done: ContainerSources["done"];
-  /** Returns the arguments read so far, if the inputs are lazy. */
-  readonly #takenArguments: () => TakenEntries | undefined;
+  readonly #arguments: SessionArguments;
   #content: ContainerContent;
   #keptElementCount = 0;
 
   constructor(map: MapOnDisk, run: OwnedRun, contents: ContainerSources) {
-    const { attributes, usages, inputs } = contents;
+    const { attributes, usages } = contents;
+    const inputs = contents.inputs.known;
     const { paths, rules, calls } = run.storedRun;
     const { layout, kind = "files" } = rules;
     const count = Number.isFinite(map.inputs.count) ? map.inputs.count : 0;
@@ -87,8 +82,7 @@ export class SessionContainer {
     this.#run = run;
     this.#room = contents.room;
     this.#done = contents.done;
-    this.#takenArguments = () =>
-      map.inputs.growing ? submittedArguments(paths) : contents.taken?.taken;
+    this.#arguments = contents.inputs;
     this.replacesFiles = deletesPayload(map, run.storedRun.run);
   }
 
@@ -131,8 +125,7 @@ export class SessionContainer {
   /** Returns the content with the current results, the call count, and any lazy inputs read so far. */
   #currentContent(count: number): ContainerContent {
     const attributes = { ...this.#content.attributes, n_inputs: BigInt(count) };
-    const taken = this.#takenArguments();
-    const inputs = taken ? takenColumns(taken, count) : this.#content.inputs;
+    const inputs = this.#arguments.columns(count);
     const results = Array.from({ length: count }, (_, i) => this.#done.get(i));
     return { ...this.#content, count, attributes, inputs, results };
   }
