@@ -7,7 +7,7 @@ import { format } from "./table.js";
 export const gridSearchFigures = { search: "whole search (s)", fit: "one fit (s)" } as const;
 
 const workload = "grid-search";
-/** At most 1.15 times loky's time. */
+/** At most 1.03 times loky's time. */
 const aim = 1 / 1.03;
 
 function tableOf(sections: Sections): string {
