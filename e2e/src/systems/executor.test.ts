@@ -42,12 +42,14 @@ it.for([
 it("passes CPython's tests of any executor", { timeout }, async (context) => {
   installing ??= install(context);
   const installation = await installing;
-  const download = "apt-get download libpython3.11-testsuite && dpkg -x libpython*.deb suite";
+  const download =
+    "apt-get download libpython3.11-testsuite && dpkg -x libpython*.deb suite && mkdir standard && " +
+    "cp suite/usr/lib/python3.11/test/test_concurrent_futures.py standard";
   try {
     await execa("sh", ["-c", download], { cwd: installation.folder });
   } catch (error) {
     skipWithReason(context, "Debian's test suite of Python 3.11 is not available", error);
   }
-  const CPYTHON_TESTS = join(installation.folder, "suite/usr/lib/python3.11/test");
-  await expectCases(installation, "test_standard.py", { CPYTHON_TESTS });
+  const PYTHONPATH = join(installation.folder, "standard");
+  await expectCases(installation, "test_standard.py", { PYTHONPATH });
 });

@@ -22,6 +22,7 @@ const shortParts: Readonly<Record<string, readonly string[]>> = {
   test_warm: ["test_warm.Warm"],
   test_reuse: ["test_reuse.Reuse", "test_reuse.SpecialCases"],
   test_reuse_sequence: [],
+  test_executor: ["test_executor.Quick", "test_executor.Stored", "test_executor.Surroundings"],
 };
 
 function modules(): string[] {

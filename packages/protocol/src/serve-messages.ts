@@ -274,5 +274,7 @@ export type ServeEvent =
       readonly code: string;
       readonly message: string | undefined;
     }
+  /** What a submitted call has printed, if it has no log. */
+  | { readonly event: "output"; readonly text: string }
   /** How many submitted calls can run at once. */
   | { readonly event: "slots"; readonly count: number };

@@ -9,11 +9,12 @@ from __future__ import annotations
 import binascii
 import collections
 import contextlib
+import gc
 import itertools
 import os
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from typing import Any, NamedTuple
 
@@ -79,6 +80,10 @@ class GrowingMaps:
 
     def submit(self, function: Callable[..., Any], name: str, calls: Calls) -> list[Future[Any]]:
         """Raises if the calls cannot be pickled, or might give other values than a loop."""
+        with _freeing_cycles():
+            return self._submit(function, name, calls)
+
+    def _submit(self, function: Callable[..., Any], name: str, calls: Calls) -> list[Future[Any]]:
         with self._lock:
             if self._queue.lost is not None:
                 raise self._queue.lost
@@ -186,3 +191,19 @@ class GrowingMaps:
             growing.repeats[pickled.identity] += 1
         folder = self._buffers.folder
         return Call(number, growing.id, pickled, positional, repeat, folder, Future())
+
+
+@contextlib.contextmanager
+def _freeing_cycles() -> Iterator[None]:
+    """Fingerprints refer to each other and to the arguments, which a program expects to be freed.
+
+    They stay in the youngest generation, whose collection is quick.
+    """
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_enabled:
+            gc.enable()
+        gc.collect(0)

@@ -1,18 +1,17 @@
 """Runs CPython's own tests of executors, as far as they are written for any executor.
 
-They come from Debian's libpython3.11-testsuite, whose folder `test` CPYTHON_TESTS names. Its other
-classes look into the standard executors, or expect a crash to break the whole pool.
+They come from Debian's libpython3.11-testsuite, and must be on PYTHONPATH. Its other classes look
+into the standard executors, or expect a crash or a failed initializer to break the whole pool.
 """
 
 import os
 import unittest
 
-import test
+import test_concurrent_futures as standard
 
 import acme_js
 
-test.__path__.append(os.environ["CPYTHON_TESTS"])
-from test import test_concurrent_futures as standard  # noqa: E402
+LOCAL = "import acme_js; Executor = lambda max_workers: acme_js.Executor(max_workers, local=True)"
 
 
 class Ours(standard.ExecutorMixin):
@@ -22,7 +21,7 @@ class Ours(standard.ExecutorMixin):
     def setUp(self):
         super().setUp()
         # The tests allow less time than five workers need to start.
-        list(self.executor.map(standard.time.sleep, [0.3] * 2 * self.worker_count))
+        list(self.executor.map(standard.sleep_and_print, [0.3] * 10, [""] * 10))
 
 
 class Calls(Ours, standard.ExecutorTest, unittest.TestCase):
@@ -49,7 +48,7 @@ class Shutdown(Ours, standard.ExecutorShutdownTest, unittest.TestCase):
         self.addCleanup(setattr, standard, "assert_python_ok", run)
         standard.assert_python_ok = lambda flag, script: run(
             flag,
-            script.replace("concurrent.futures import", "acme_js import"),
+            script.replace("from concurrent.futures import Executor", LOCAL).replace("test.t", "t"),
             PYTHONPATH=os.pathsep.join(standard.sys.path),
             PATH=os.environ["PATH"],
         )

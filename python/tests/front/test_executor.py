@@ -2,8 +2,10 @@
 
 import asyncio
 import concurrent.futures
+import contextlib
 import functools
 import importlib
+import io
 import os
 import signal
 import subprocess
@@ -76,7 +78,9 @@ class Quick(InFolder):
             names = pool.submit(functools.partial(dict, b=1), self=2, fn=3).result()
             self.assertEqual(list(names), ["b", "self", "fn"])
             self.assertEqual(list(pool.map(abs, [])), [])
-            self.assertEqual(os.listdir(), [])
+            with contextlib.redirect_stdout(io.StringIO()) as output:
+                pool.submit(print, "apple").result()
+            self.assertEqual((output.getvalue(), os.listdir()), ("apple\n", []))
             rng = np.random.default_rng(1)
             draws = [pool.submit(lambda one: one.random(), rng).result() for _ in range(4)]
             self.assertEqual(len(set(draws)), 4)
@@ -123,7 +127,8 @@ class Quick(InFolder):
         second = search([2, 3, 2, 1, 2])
         self.assertEqual([second[at] for at in (3, 0, 2)], first)
         self.assertEqual(calls(), ["2", "3"])
-        with warnings.catch_warnings(action="ignore"):
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore")
             self.assertEqual(list(acme_js.open_run("out").table()["x"]), [1, 2, 2, 3, 2])
 
 
@@ -202,7 +207,8 @@ class Stored(InFolder):
 class Surroundings(InFolder):
     def test_modules_settings_and_variables_may_change_between_calls(self):
         Path("knobs.py").write_text("K = 1\ndef times(x):\n    return K * x\n")
-        self.enterContext(mock.patch.object(sys, "path", [os.getcwd(), *sys.path]))
+        sys.path.insert(0, os.getcwd())
+        self.addCleanup(sys.path.remove, os.getcwd())
         self.addCleanup(sys.modules.pop, "knobs")
         knobs = importlib.import_module("knobs")
         with executor() as pool:

@@ -245,7 +245,7 @@ function continuesCalls({ options, isHere }: MapDefinition, isOnDask: boolean): 
 }
 
 function buildContextRules(
-  { options, isHere }: MapDefinition,
+  { options, isHere, onOutput }: MapDefinition,
   folder: ResultLocation | undefined,
   name: string,
 ): ContextRules {
@@ -256,7 +256,7 @@ function buildContextRules(
     outputDir: folder?.paths.folder ?? (outputDir ? givenFolder(outputDir) : null),
     logs: folder?.paths.logs ?? null,
     logPacks: folder && getLogPacks(folder.job, folder.paths.logs),
-    isShown: !isHere && verbose === true && progress !== false,
+    isShown: !!onOutput || (!isHere && verbose === true && progress !== false),
     gracePeriodMs: options.gracePeriodMs,
   };
 }

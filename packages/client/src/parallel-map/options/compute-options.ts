@@ -221,6 +221,8 @@ export interface MapDefinition {
   readonly only?: readonly number[] | undefined;
   /** Set if this process coordinates a detached run. */
   readonly coordinator?: Coordinator | undefined;
+  /** Gets what each call has printed, once that call has ended. */
+  readonly onOutput?: ((text: string) => void) | undefined;
   /** Called with the path of the container as soon as the container exists. */
   readonly onContainer?: (path: string | undefined) => void;
 }

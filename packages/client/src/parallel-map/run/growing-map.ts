@@ -26,6 +26,8 @@ export type SubmittedOutcome = { readonly id: number } & (
 /** @internal */
 export interface GrowingMapParts {
   readonly cluster: SharedCluster;
+  /** Gets what calls have printed, if they have no log. */
+  readonly onOutput: (text: string) => void;
   readonly onOutcome: (outcome: SubmittedOutcome) => Promise<void>;
 }
 
@@ -51,10 +53,9 @@ export class GrowingMap implements Growth {
     this.#parts = parts;
     const { options } = definition;
     const signal = AbortSignal.any([this.#failure.signal, options.signal ?? []].flat());
-    const run = new MapRun<unknown, Output>(
-      { ...definition, options: { ...options, signal } },
-      this,
-    );
+    const onOutput = options.output === "memory" ? parts.onOutput : undefined;
+    const own = { ...definition, onOutput, options: { ...options, signal } };
+    const run = new MapRun<unknown, Output>(own, this);
     this.ended = this.#reportOutcomes(run).finally(() => parts.cluster.leave(this));
   }
 
