@@ -25,7 +25,9 @@ function invokeCall(job: Callable, call: CurrentCall, args: readonly unknown[]):
   const { timeLimitMs, prepare } = job;
   const invoke = () => awaitResult(fn(...args));
   const invokeWithLimit = () =>
-    timeLimitMs === undefined ? invoke() : withTimeLimit(timeLimitMs, call, invoke);
+    timeLimitMs === undefined
+      ? invoke()
+      : withTimeLimit(timeLimitMs, call, invoke, { mayBlock: prepare === undefined });
   if (prepare === undefined) return invokeWithLimit();
   const prepareAndInvoke = () =>
     timeLimitMs === undefined

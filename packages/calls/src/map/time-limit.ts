@@ -22,13 +22,16 @@ export async function withTimeLimit(
   timeLimitMs: number,
   call: CurrentCall,
   fn: () => unknown,
+  { mayBlock = true } = {},
 ): Promise<unknown> {
   let timer: NodeJS.Timeout | undefined;
   const timeout = new Promise((resolve) => {
     timer = setTimeout(resolve, timeLimitMs, timedOut);
   });
   try {
-    const value = await Promise.race([runInterruptibly(timeLimitMs, fn), timeout]);
+    // Ending acme's own code halfway would leave a promise that nobody handles.
+    const started = mayBlock ? runInterruptibly(timeLimitMs, fn) : fn();
+    const value = await Promise.race([started, timeout]);
     if (value !== timedOut) return value;
   } finally {
     clearTimeout(timer);
