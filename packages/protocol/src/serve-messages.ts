@@ -224,6 +224,8 @@ export type ServeRequest = {
       readonly op: "submit";
       /** The `id` of the request `grow`. */
       readonly map: number;
+      /** Rises whenever the program submits calls. It may have changed files before. */
+      readonly round: number;
       readonly entries: readonly string[];
       readonly calls: readonly SubmittedCall[];
     }

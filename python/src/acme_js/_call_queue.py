@@ -29,6 +29,8 @@ class Call(NamedTuple):
     id: int
     #: The id of its growing map.
     map: int
+    #: The name of its function.
+    name: str
     pickled: PickledCall
     positional: list[str]
     #: Differs between equal calls.
@@ -54,7 +56,10 @@ class CallQueue:
         self._changed = threading.Condition()
         self._waiting: collections.deque[Call] = collections.deque()
         self._sent: dict[int, Call] = {}
+        self._round = 0
+        #: Those of the function whose call has ended last.
         self._durations_ms: collections.deque[float] = collections.deque(maxlen=DURATIONS)
+        self._measured = ""
         #: The number of calls that have not ended, by map.
         self.open: collections.Counter[int] = collections.Counter()
         #: Why maps have stopped. Those in ``untold`` had no call to fail with that.
@@ -71,6 +76,7 @@ class CallQueue:
         with self._changed:
             self.open.update(call.map for call in calls)
             self._waiting += calls
+            self._round += 1
         self._send()
 
     def cancel_waiting(self) -> None:
@@ -103,6 +109,9 @@ class CallQueue:
         kind, ids = event["event"], []
         if kind in ("value", "failed"):
             ids = [event["position"]]
+            if (call := self._sent.get(ids[0])) and call.name != self._measured:
+                self._measured = call.name
+                self._durations_ms.clear()
             self._durations_ms.append(event.get("ms", 0 if kind == "value" else AHEAD_MS))
         elif kind == "slots":
             self._slots = min(event["count"], self._parallelism)
@@ -115,8 +124,8 @@ class CallQueue:
             ids = list(self._sent)
         return [self._sent.pop(one) for one in ids if one in self._sent]
 
-    def _limit(self) -> int:
-        longest_ms = max(self._durations_ms, default=AHEAD_MS)
+    def _limit(self, name: str) -> int:
+        longest_ms = max(self._durations_ms if name == self._measured else (), default=AHEAD_MS)
         further = int(AHEAD_MS / max(longest_ms, AHEAD_MS / AHEAD_MAX)) - 1
         return self._slots + 1 + min(self._slots * max(further, 0), AHEAD_MAX)
 
@@ -124,8 +133,7 @@ class CallQueue:
         by_map: dict[int, list[Call]] = {}
         dropped = []
         with self._changed:
-            limit = self._limit()
-            while self._waiting and len(self._sent) < limit:
+            while self._waiting and len(self._sent) < self._limit(self._waiting[0].name):
                 call = self._waiting.popleft()
                 is_wanted = call.future.set_running_or_notify_cancel()
                 if is_wanted and self.lost is None and call.map not in self.errors:
@@ -135,7 +143,7 @@ class CallQueue:
                     dropped.append(call)
             # Sending under the lock keeps the calls in order, and before a later interrupt.
             for number, calls in by_map.items():
-                self._tell(_request(number, calls))
+                self._tell({**_request(calls), "map": number, "round": self._round})
         for call in dropped:
             self._complete(call, {"event": "stopped"}, Values())
 
@@ -168,7 +176,7 @@ class CallQueue:
                 self._changed.notify_all()
 
 
-def _request(number: int, calls: list[Call]) -> dict[str, Any]:
+def _request(calls: list[Call]) -> dict[str, Any]:
     """Entries that several calls have are sent once."""
     indexes: dict[bytes, int] = {}
     described = [
@@ -188,4 +196,4 @@ def _request(number: int, calls: list[Call]) -> dict[str, Any]:
         for call in calls
     ]
     entries = [binascii.b2a_base64(data, newline=False).decode() for data in indexes]
-    return {"op": "submit", "map": number, "entries": entries, "calls": described}
+    return {"op": "submit", "entries": entries, "calls": described}

@@ -11,6 +11,7 @@ import re
 import sys
 import threading
 import time
+import types
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Sequence, Sized
 from concurrent.futures import Future
@@ -201,8 +202,15 @@ def _calls_of(
     positional = positional_names(fn, len(rows[0]), keywords.keys())
     columns = dict(zip(positional, map(Column, map(list, zip(*rows, strict=True))), strict=True))
     columns.update({name: Column([one] * len(rows)) for name, one in keywords.items()})
-    name = re.sub(r"^_+|\W", "", str(getattr(fn, "__name__", type(fn).__name__))) or "call"
-    return fn, name, Calls.of_columns(columns, positional, len(rows))
+    return fn, _name_of(fn), Calls.of_columns(columns, positional, len(rows))
+
+
+def _name_of(fn: Callable[..., Any]) -> str:
+    """emcee and SciPy wrap the user's function in an object without a name."""
+    members = () if hasattr(fn, "__name__") else getattr(fn, "__dict__", {}).values()
+    wrapped = [one for one in members if isinstance(one, types.FunctionType)]
+    name = getattr(wrapped[0] if len(wrapped) == 1 else fn, "__name__", type(fn).__name__)
+    return re.sub(r"^_+|\W", "", str(name)) or "call"
 
 
 def _results(

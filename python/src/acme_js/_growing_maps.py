@@ -100,7 +100,7 @@ class GrowingMaps:
             growing, is_stored = self._map_for(batch), bool(self._folder)
             pickled = [batch.call(at, growing.origin, is_stored) for at in range(calls.count)]
             self._buffers.hold([x for one in pickled for x in one.files], batch.archive.buffers)
-            added = [self._numbered(growing, one, calls.positional) for one in pickled]
+            added = [self._numbered(growing, one, batch) for one in pickled]
             self._queue.add(added)
             return [call.future for call in added]
 
@@ -184,13 +184,13 @@ class GrowingMaps:
         request = batch.request(name, where)
         return self._connect().ask({"op": "grow", "map": request, "options": options})[0]
 
-    def _numbered(self, growing: _Map, pickled: PickledCall, positional: list[str]) -> Call:
+    def _numbered(self, growing: _Map, pickled: PickledCall, batch: Batch) -> Call:
         repeat = number = next(self._ids)
         if self._folder:
             repeat = growing.repeats[pickled.identity]
             growing.repeats[pickled.identity] += 1
-        folder = self._buffers.folder
-        return Call(number, growing.id, pickled, positional, repeat, folder, Future())
+        folder, positional = self._buffers.folder, batch.calls.positional
+        return Call(number, growing.id, batch.name, pickled, positional, repeat, folder, Future())
 
 
 @contextlib.contextmanager

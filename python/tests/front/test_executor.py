@@ -224,6 +224,21 @@ class Surroundings(InFolder):
             self.assertEqual([x.result() for x in futures], [20, 30, 20, ("s1", "raise"), 111])
             self.assertEqual(slow.result(), "go")
 
+    def test_a_process_that_may_have_cached_a_changed_file_is_replaced(self):
+        Path("loader.py").write_text(
+            "import functools\n@functools.cache\ndef load(): return open('data').read()\n"
+            "def text(_): return load()\n"
+        )
+        sys.path.insert(0, os.getcwd())
+        self.addCleanup(sys.path.remove, os.getcwd())
+        self.addCleanup(sys.modules.pop, "loader")
+        loader = importlib.import_module("loader")
+        with executor(1) as pool:
+            for text in "old", "newer", "newest":
+                Path("data").write_text(text)
+                self.assertEqual(set(pool.map(loader.text, range(20))), {text})
+            self.assertEqual(pool.submit(os.getpid).result(), pool.submit(os.getpid).result())
+
     def test_large_arrays_are_copies_and_leave_no_files(self):
         data = np.zeros(500_000)
         with executor() as pool:

@@ -23,6 +23,9 @@ export class GrowingMaps {
   /** By the id of the request that began them. `ended` never rejects. */
   readonly #maps = new Map<number, { readonly map: GrowingMap; readonly ended: Promise<void> }>();
 
+  /** All calls refer to this, so that a task has its value from the moment when it is sent. */
+  readonly #latest = { round: 0 };
+
   constructor(answers: AnswerWriter) {
     this.#answers = answers;
     this.#cluster = new SharedCluster((count) => void answers.send({ event: "slots", count }));
@@ -44,12 +47,13 @@ export class GrowingMaps {
   }
 
   /** Ignores the calls of a map that has stopped, since Python fails them when it hears of that. */
-  submit({ map, entries, calls }: Request<"submit">): void {
+  submit({ map, round, entries, calls }: Request<"submit">): void {
+    const latest = Object.assign(this.#latest, { round: round });
     const data = entries.map((text) => Buffer.from(text, "base64"));
     const withData = calls.map((call) => {
       const { references, positional, folder, repeat } = call;
       const own = Object.entries(call.entries).map(([name, at]) => [name, data[at]]);
-      const carried = { positional, folder, repeat, entries: Object.fromEntries(own) };
+      const carried = { positional, folder, repeat, latest, entries: Object.fromEntries(own) };
       return [call, { ...references, "(carried)": carried }] as const;
     });
     this.#maps.get(map)?.map.submit(withData);

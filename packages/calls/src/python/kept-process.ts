@@ -23,6 +23,7 @@ export class KeptProcess {
   readonly #graceMs: number;
   readonly #collectFiles: () => ObservedFiles;
   #spec!: PythonSpec;
+  #checkedRound = -1;
   #unloading: Promise<string | undefined> | undefined;
 
   /** @param collectFiles - returns the files of the last request */
@@ -40,7 +41,15 @@ export class KeptProcess {
 
   beginMap(spec: PythonSpec): void {
     this.#spec = spec;
+    this.#checkedRound = -1;
     this.#unloading = undefined;
+  }
+
+  /** Whether a file has changed that it may have cached. The program of a growing map goes on between calls. */
+  isOutdatedIn(round: number): boolean {
+    if (round <= this.#checkedRound) return false;
+    this.#checkedRound = round;
+    return this.reads.hasChangedData();
   }
 
   get isUnloaded(): boolean {
@@ -155,6 +164,11 @@ export class KeptReads extends ProcessReads {
       const stamp = isExcluded(path) || path.includes("/__pycache__/") ? undefined : stampOf(path);
       if (stamp !== undefined) this.#otherFiles.set(path, stamp);
     }
+  }
+
+  /** Within a map only data counts, since its calls may rewrite each other's scratch files. */
+  hasChangedData(): boolean {
+    return super.reuseBlocker() !== undefined;
   }
 
   override reuseBlocker(): string | undefined {

@@ -28,11 +28,16 @@ export function startSpare({ like, gracePeriodMs }: SpareSpec): void {
   spare.prepare();
 }
 
-export function withProcess<T>(spec: PythonSpec, use: ProcessCallback<T>): Promise<T> {
+/** @param round - for a growing map, rises whenever its program has submitted further calls */
+export function withProcess<T>(spec: PythonSpec, use: ProcessCallback<T>, round?: number): Promise<T> {
   const context = programContext();
   context.signal.throwIfAborted();
   thread.activeId = spec.id;
-  const idleProcess = thread.idle.get(spec.id);
+  let idleProcess = thread.idle.get(spec.id);
+  if (round !== undefined && idleProcess?.isOutdatedIn(round)) {
+    void idleProcess.close();
+    idleProcess = undefined;
+  }
   const result = idleProcess?.acquire()
     ? idleProcess.use(context, use)
     : findProcess(spec, context).then((process) => process.use(context, use));

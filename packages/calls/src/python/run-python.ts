@@ -6,6 +6,7 @@ import { setCallVariables } from "../call-variables.js";
 import { startSpare, withProcess } from "./process-pool.js";
 import type { PythonReport, PythonResult } from "./python-result.js";
 import type { PythonSpec, SpareSpec } from "./python-spec.js";
+import type { SlotProcess } from "./slot-process.js";
 
 /**
  * Imports the function, unless it is already imported.
@@ -18,10 +19,12 @@ export function startPython(spec: PythonSpec): Promise<void> {
 
 /** @throws PythonException, PythonCrashError, PythonValueError; the reason of the call's signal */
 export function callPython(spec: PythonSpec, ...inputs: unknown[]): Promise<PythonReport> {
-  return withProcess(spec, async (process) => {
-    const result = await process.call(inputs);
-    return [...(result as PythonResult), ""];
-  });
+  const call = async (process: SlotProcess): Promise<PythonReport> => [
+    ...((await process.call(inputs)) as PythonResult),
+    "",
+  ];
+  const references = inputs.at(-1) as { "(carried)"?: { latest: { round: number } } } | undefined;
+  return withProcess(spec, call, references?.["(carried)"]?.latest.round);
 }
 
 /** Ends the Python processes of this worker after a map. With `mayStay`, those remain that can serve the next. */

@@ -165,6 +165,10 @@ export class SlotProcess {
     return this.hasEndedMap || this.#spec.reuse === anyCode;
   }
 
+  isOutdatedIn(round: number): boolean {
+    return this.isIdle && this.#kept?.isOutdatedIn(round) === true;
+  }
+
   get keptBytes(): number {
     return this.#python.usage?.keptBytes ?? 0;
   }

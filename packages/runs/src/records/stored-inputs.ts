@@ -81,9 +81,9 @@ export async function readInputs(
   const isTooLarge = run.inputs.bytes > recordLimits.inputsKeptBytes;
   const reason = isTooLarge
     ? "were too large to be kept"
-    : "came from an iterator and were not stored";
+    : "came from an iterator or an Executor and were not stored";
   const notStoredMessage: Wording = (spell) =>
-    `its inputs ${reason}: make the map again, with the same ${spell("outputDir")}`;
+    `its inputs ${reason}: run its program again, with the same ${spell("outputDir")}`;
   if (!run.inputs.stored) throw new NoRunError(paths.run, notStoredMessage);
   let document: InputsDocument;
   const futures: string[] = [];
