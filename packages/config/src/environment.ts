@@ -11,10 +11,11 @@ export function environmentTree(
   prefix: string,
 ): Tree {
   const tree: Tree = new Map();
+  const variables = Object.keys(env).filter((one) => one.startsWith(`${prefix}_`));
   // Sort, so that the variable for a section is applied before the variables for values inside it.
-  for (const variable of Object.keys(env).sort()) {
+  for (const variable of variables.sort()) {
     const text = env[variable];
-    if (text === undefined || !variable.startsWith(`${prefix}_`)) continue;
+    if (text === undefined) continue;
     const name = variable.slice(prefix.length + 1);
     if (name === "" || controlVariables.has(name)) continue;
     const value = interpretLiteral(text);

@@ -72,7 +72,10 @@ export function readLocation(location: ConfigLocation): Tree {
 
 function listFiles({ path, required }: ConfigLocation): string[] {
   try {
-    if (!statSync(path).isDirectory()) return [path];
+    // Most locations do not exist, and exceptions are slow.
+    const stats = statSync(path, { throwIfNoEntry: required });
+    if (stats === undefined) return [];
+    if (!stats.isDirectory()) return [path];
     return readdirSync(path)
       .filter((name) => [".yaml", ".yml", ".json"].includes(extname(name).toLowerCase()))
       .sort()

@@ -95,11 +95,8 @@ class CodeUses:
     def _reader(self, original: Callable[..., Any], use: str) -> Callable[..., Any]:
         @functools.wraps(original)
         def read(*args: Any, **keywords: Any) -> Any:
-            subjects = (*args[:2], *keywords.values())
-            for file, name in (one for subject in subjects for one in _definitions_of(subject)):
-                if file in self._paths and (use != "listed" or not name) and not _is_for_acme():
-                    kind = use if name or use == "text" else "listed"
-                    self._note(self._paths[file], kind, "" if use == "text" else name)
+            if self._paths:
+                self._note_read((*args[:2], *keywords.values()), use)
             try:
                 return original(*args, **keywords)
             except BaseException as error:
@@ -107,6 +104,16 @@ class CodeUses:
                 raise
 
         return read
+
+    def _note_read(self, subjects: Iterable[Any], use: str) -> None:
+        """Must be quick: scikit-learn takes a signature for each tree of a forest."""
+        for subject in subjects:
+            if subject is None or type(subject) is bool:
+                continue
+            for file, name in _definitions_of(subject):
+                if file in self._paths and (use != "listed" or not name) and not _is_for_acme():
+                    kind = use if name or use == "text" else "listed"
+                    self._note(self._paths[file], kind, "" if use == "text" else name)
 
 
 def modules_read(records: str, opened: list[str], paths: set[str], loads: list[str]) -> set[str]:

@@ -144,6 +144,11 @@ class VariableReads:
         return frame
 
 
+def unobserved() -> dict[str, str]:
+    """Copies the variables without the hooks, which would search the stack for each name."""
+    return {os.fsdecode(name): os.fsdecode(value) for name, value in _data.items()}
+
+
 def _callers(frame: types.FrameType | None) -> Iterator[tuple[str, types.FrameType]]:
     """Yields the package and the frame of each caller, after the functions of mappings."""
     while frame is not None:

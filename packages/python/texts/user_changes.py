@@ -39,9 +39,10 @@ class UserChanges:
         after_import("logging", self._watch_logging)
 
     def undo(self) -> None:
-        for name in os.environ.keys() - self._environment.keys():
+        current = environment.unobserved()
+        for name in current.keys() - self._environment.keys():
             del os.environ[name]
-        os.environ.update({k: v for k, v in self._environment.items() if os.environ.get(k) != v})
+        os.environ.update({k: v for k, v in self._environment.items() if current.get(k) != v})
         filters: Any = warnings.filters
         filters[:] = [one for one in filters if one not in self._filters]
         self._filters.clear()

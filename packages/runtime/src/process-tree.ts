@@ -1,9 +1,11 @@
 // Measures the resident memory of a process and its descendants, using /proc or `ps`. V8's heap limit
 // excludes typed arrays, so only the operating system knows a worker's real usage.
 import { execFile } from "node:child_process";
-import { readdir, readFile, readlink } from "node:fs/promises";
+import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { promisify } from "node:util";
 import { processStat } from "./processes.js";
+import { orElse } from "./values/objects.js";
 
 /** Finding descendants takes many reads, so after the first few measurements it is done only at this interval. */
 const measurementsPerSearch = 5;
@@ -53,8 +55,8 @@ export class ProcessTree {
   }
 
   /** CPU time of its living descendants, and of the children that those have waited for. */
-  async descendantsCpuMs(): Promise<number> {
-    const processes = await listDescendants(this.#pid);
+  descendantsCpuMs(): number {
+    const processes = listDescendants(this.#pid);
     return processes.reduce((sum, { pid }) => sum + (processStat(pid)?.cpuMs ?? 0), 0);
   }
 
@@ -65,7 +67,7 @@ export class ProcessTree {
       this.#measurementCount < measurementsPerSearch ||
       this.#measurementCount % measurementsPerSearch === 0
     ) {
-      this.#descendants = await listDescendants(this.#pid);
+      this.#descendants = listDescendants(this.#pid);
     }
     this.#measurementCount += 1;
     const resident = await this.#sum(residentBytes);
@@ -106,8 +108,8 @@ export class ProcessTree {
     };
   }
 
-  async #sum(measureBytes: (descendant: number) => Promise<number>): Promise<TreeMemory> {
-    const rootBytes = await residentBytes(this.#pid);
+  async #sum(measureBytes: (descendant: number) => number | Promise<number>): Promise<TreeMemory> {
+    const rootBytes = residentBytes(this.#pid);
     const descendants = await Promise.all(
       this.#descendants.map(async ({ pid, program }) => ({
         pid,
@@ -132,8 +134,8 @@ export class ProcessTree {
   }
 }
 
-async function residentBytes(pid: number): Promise<number> {
-  return parseMemoryField(await readOrEmpty(`/proc/${pid}/status`), "VmRSS") ?? 0;
+function residentBytes(pid: number): number {
+  return parseMemoryField(readOrEmpty(`/proc/${pid}/status`), "VmRSS") ?? 0;
 }
 
 /**
@@ -142,7 +144,8 @@ async function residentBytes(pid: number): Promise<number> {
  * resident size.
  */
 async function proportionalBytes(pid: number): Promise<number> {
-  const rollup = await readOrEmpty(`/proc/${pid}/smaps_rollup`);
+  // This read must not block the thread: it scans every page, and waits for the process's memory lock.
+  const rollup = await readFile(`/proc/${pid}/smaps_rollup`, "utf8").catch(() => "");
   const bytes = parseMemoryField(rollup, "Pss");
   return bytes === undefined
     ? residentBytes(pid)
@@ -155,27 +158,27 @@ function parseMemoryField(text: string, field: string): number | undefined {
 }
 
 /** Lists the descendants, with parents before their children. */
-async function listDescendants(ancestor: number, parent?: Descendant): Promise<Descendant[]> {
-  const subtrees = (await listChildren(ancestor)).map(async (pid) => {
-    const executable = await readlink(`/proc/${pid}/exe`).catch(() => `unknown ${pid}`);
+function listDescendants(ancestor: number, parent?: Descendant): Descendant[] {
+  return listChildren(ancestor).flatMap((pid) => {
+    const executable = orElse(() => readlinkSync(`/proc/${pid}/exe`), `unknown ${pid}`);
     const child = {
       pid,
       executable,
       program: executable === parent?.executable ? parent.program : pid,
     };
-    return [child, ...(await listDescendants(pid, child))];
+    return [child, ...listDescendants(pid, child)];
   });
-  return (await Promise.all(subtrees)).flat();
 }
 
 /** Checks every thread, because Linux lists a child under the thread that spawned it, and tasks run in threads. */
-async function listChildren(pid: number): Promise<number[]> {
-  const threads = await readdir(`/proc/${pid}/task`).catch(() => []);
-  const lists = await Promise.all(
-    threads.map((thread) => readOrEmpty(`/proc/${pid}/task/${thread}/children`)),
+function listChildren(pid: number): number[] {
+  return orElse(() => readdirSync(`/proc/${pid}/task`), []).flatMap((thread) =>
+    readOrEmpty(`/proc/${pid}/task/${thread}/children`).split(" ").filter(Boolean).map(Number),
   );
-  return lists.flatMap((list) => list.split(" ").filter(Boolean).map(Number));
 }
 
-/** Ignores errors, because a process may exit at any time. */
-const readOrEmpty = (path: string): Promise<string> => readFile(path, "utf8").catch(() => "");
+/**
+ * Ignores errors, because a process may exit at any time. Linux answers from memory, so the thread pool would
+ * only add several wake-ups for each file, which take the cores from the calls.
+ */
+const readOrEmpty = (path: string): string => orElse(() => readFileSync(path, "utf8"), "");

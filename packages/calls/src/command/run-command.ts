@@ -100,7 +100,7 @@ async function runToEnd(
     const rules = { timeLimitMs: spec.timeLimitMs, script, graceMs, signal };
     const meter = new UsageMeter(program.pid, program.hasNoUsage).start();
     const { reachedMs, stopped, usage, ...end } = await superviseProgram(program, group, rules);
-    context.usage = combineUsage(await meter.stop(usage), context.usage);
+    context.usage = combineUsage(meter.stop(usage), context.usage);
     signal.throwIfAborted();
     if (reachedMs !== undefined)
       throw new CommandTimeoutError(call, reachedMs, output.errorTail, script && "--time");

@@ -15,7 +15,7 @@ it("samples the CPU time of a program and its children", async () => {
     onError: () => {},
   });
   const meter = new UsageMeter(program.pid, program.hasNoUsage).start();
-  const { cpuMs } = await meter.stop((await program.ended).usage);
+  const { cpuMs } = meter.stop((await program.ended).usage);
   // Only Linux has /proc to sample.
   if (process.platform === "linux") expect(cpuMs).toBeGreaterThanOrEqual(280);
   else expect(cpuMs).toBeUndefined();

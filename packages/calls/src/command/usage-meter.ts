@@ -33,7 +33,7 @@ export class UsageMeter {
   #scheduleSample(waitMs: number): void {
     const timer = setTimeout(async () => {
       const { treeBytes } = await this.#tree.measure(this.#peakBytes);
-      const cpuMs = await this.#readCpuMs();
+      const cpuMs = this.#readCpuMs();
       if (this.#timer !== timer) return;
       if (this.#tree.runs("srun")) this.#usesSrun = true;
       if (cpuMs !== undefined) this.#sampledCpuMs = Math.max(this.#sampledCpuMs ?? 0, cpuMs);
@@ -44,9 +44,9 @@ export class UsageMeter {
   }
 
   /** The parent is read first, so that a child that ends in between is not counted twice. */
-  async #readCpuMs(): Promise<number | undefined> {
+  #readCpuMs(): number | undefined {
     const stat = this.#sampledPid === undefined ? undefined : processStat(this.#sampledPid);
-    return stat && stat.cpuMs + (await this.#tree.descendantsCpuMs());
+    return stat && stat.cpuMs + this.#tree.descendantsCpuMs();
   }
 
   /**
@@ -55,7 +55,7 @@ export class UsageMeter {
    * @param processUsage - the process's own figures; CPU time counts from its start, and includes children that have
    *   exited
    */
-  async stop(processUsage: CallUsage = {}): Promise<CallUsage> {
+  stop(processUsage: CallUsage = {}): CallUsage {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     if (this.#usesSrun) return {};
@@ -64,7 +64,7 @@ export class UsageMeter {
     // Include running descendants, since a process pool may outlive the call. Very short calls skip this
     // slow search.
     if (this.#peakBytes > 0 || this.#descendantsCpuMs > 0) {
-      this.#descendantsCpuMs = await this.#tree.descendantsCpuMs();
+      this.#descendantsCpuMs = this.#tree.descendantsCpuMs();
     }
     const previousCpuMs = this.#cpuMs;
     this.#cpuMs = processUsage.cpuMs + this.#descendantsCpuMs;

@@ -247,7 +247,7 @@ export class SlotProcess {
     } finally {
       this.#warnOfMismatches();
       const { usage, copiedStates } = this.#python;
-      context.usage = { ...(await this.#meter.stop(usage)), ...(copiedStates && { copiedStates }) };
+      context.usage = { ...this.#meter.stop(usage), ...(copiedStates && { copiedStates }) };
       const finish = () => {
         for (const stopListening of unsubscribers) stopListening?.();
         return this.#afterUse(signal);
@@ -279,7 +279,7 @@ export class SlotProcess {
     }
     this.#isLoaded = true;
     context.setUpMs = (context.setUpMs ?? 0) + performance.now() - this.#startMs;
-    await this.#meter.stop(this.#python.usage);
+    this.#meter.stop(this.#python.usage);
   }
 
   async #afterUse(signal: AbortSignal): Promise<void> {

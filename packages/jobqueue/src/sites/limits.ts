@@ -16,6 +16,8 @@ export const siteLimits = Object.freeze({
   accountingAnswerMs: 5_000,
   /** Timeout for `sbatch --test-only`. After it, jobs are sized without knowing where they go. */
   testAnswerMs: 15_000,
+  /** For how long `sinfo` is not asked again after it has found that this machine has no configuration for SLURM. */
+  unconfiguredMs: 10_000,
   /** Older PBS releases reject longer job names. */
   pbsNameLength: 15,
   nameLength: 64,

@@ -1,7 +1,10 @@
 // Which site a map's own cluster is set up for, and how its options become those of a setup
 // function.
-import { expect, it } from "vitest";
-import { siteForHost, toSetupOptions } from "./slurm-provider.js";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { siteForHost, slurmProvider, toSetupOptions } from "./slurm-provider.js";
 
 it("recognizes a site by host name, and otherwise uses generic SLURM", () => {
   expect(siteForHost("esi-svhpc18").name).toBe("esiClusterSetup");
@@ -24,4 +27,31 @@ it("passes on the timeout and the interactive option", () => {
     interactive: false,
     partition: "auto",
   });
+});
+
+/** Returns how often `sinfo` runs for two maps, if it fails with this message. */
+async function sinfoRuns(message: string, between = () => {}): Promise<number> {
+  const folder = mkdtempSync(join(tmpdir(), "acme-sinfo-"));
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(folder, { recursive: true });
+  });
+  const script = `#!/bin/sh\nprintf x >> "$0.runs"\necho "${message}" >&2\nexit 1\n`;
+  writeFileSync(join(folder, "sinfo"), script, { mode: 0o755 });
+  vi.stubEnv("PATH", folder);
+  vi.stubEnv("SLURM_CONF", "");
+  expect(await slurmProvider.isAvailable({ isQuiet: true })).toBe(false);
+  between();
+  expect(await slurmProvider.isAvailable({ isQuiet: true })).toBe(false);
+  return readFileSync(join(folder, "sinfo.runs")).length;
+}
+
+it("asks a SLURM without configuration again only if the variables have changed", async () => {
+  const message = "sinfo: fatal: Could not establish a configuration source";
+  expect(await sinfoRuns(message)).toBe(1);
+  expect(await sinfoRuns(message, () => void vi.stubEnv("SLURM_CONF_SERVER", "head"))).toBe(2);
+});
+
+it("asks a controller that is down for each map", async () => {
+  expect(await sinfoRuns("Unable to contact slurm controller")).toBe(2);
 });

@@ -11,6 +11,7 @@ import { CommandError, JobClusterError, lacksBatchSystem } from "../errors.js";
 import { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
 import { jobNeeds } from "./gpu-shares.js";
+import { siteLimits } from "./limits.js";
 import {
   coordinatorMemoryMib,
   jobOptionsFor,
@@ -39,14 +40,13 @@ export const slurmProvider: ClusterProvider = {
       warnControllerDown(line, `SLURM_CONF names ${configuration}, which does not exist`);
       return false;
     }
-    const argv = ["sinfo", "--noheader", "--format=%P"];
     // Wait for a busy controller instead of falling back, since this machine may be a login node.
     const timer = setTimeout(
       () => line.print("waiting for SLURM to answer"),
       shellLimits.slowAnswerMs,
     );
     try {
-      await new Commands().run({ argv });
+      await askController();
       return true;
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
@@ -101,6 +101,28 @@ export const slurmProvider: ClusterProvider = {
     throw new JobClusterError("SLURM's commands have disappeared from this machine");
   },
 };
+
+/** The last failure of `sinfo` on a machine that has SLURM's commands, but no configuration for them. */
+let unconfigured: { error: CommandError; variables: string; untilMs: number } | undefined;
+
+/**
+ * On such a machine, starting `sinfo` again would take a tenth of each small map in a loop. A controller that is
+ * merely down is always asked.
+ *
+ * @throws CommandError
+ */
+async function askController(): Promise<void> {
+  const variables = JSON.stringify(process.env);
+  if (unconfigured?.variables === variables && performance.now() < unconfigured.untilMs)
+    throw unconfigured.error;
+  try {
+    await new Commands().run({ argv: ["sinfo", "--noheader", "--format=%P"] });
+  } catch (error) {
+    if (error instanceof CommandError && lacksBatchSystem(error))
+      unconfigured = { error, variables, untilMs: performance.now() + siteLimits.unconfiguredMs };
+    throw error;
+  }
+}
 
 /** Converts a map's options to those of a setup function. */
 export function toSetupOptions(request: ProvideOptions): SetupOptions {

@@ -25,7 +25,7 @@ export class UsageMeter {
   }
 
   async #measure(): Promise<void> {
-    const cpuMs = processCpuMs() + (await this.#tree.descendantsCpuMs());
+    const cpuMs = processCpuMs() + this.#tree.descendantsCpuMs();
     const elapsedMs = performance.now() - this.#measuredAtMs;
     // The total can decrease, because the CPU time of a process that outlives its parent is lost.
     this.cpuPercent = Math.max(0, Math.round((100 * (cpuMs - this.#cpuMs)) / elapsedMs));

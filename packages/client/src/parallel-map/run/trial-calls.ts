@@ -152,7 +152,7 @@ export async function estimateMap(
       const meter = new UsageMeter(await client.submit(() => process.pid, []).result()).start();
       const measurement = measureAll(client, job, rows, seconds);
       await measurement.catch(() => {});
-      const { peakBytes = 0 } = await meter.stop();
+      const { peakBytes = 0 } = meter.stop();
       return summarizeEstimate(inputs.count, sampled, await measurement, peakBytes);
     } finally {
       await client.close();
