@@ -43,6 +43,8 @@ export const mapCoreLimits = Object.freeze({
   tasksAtLeast: 8,
   /** The target duration of a task. Calls that take more than half of this are not batched. */
   taskMs: 100,
+  /** Calls of up to this duration count as long only once `durations` of them have finished. */
+  doubtfulMs: 150,
   /** A task that has run this long returns its remaining calls, since they are slower than estimated. */
   handBackMs: 500,
   /**

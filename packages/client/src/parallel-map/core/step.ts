@@ -429,7 +429,7 @@ function sendableTaskCount(turn: Turn): number {
       Math.max(mapCoreLimits.unmeasuredTasks, tasksPerSlot * usableSlots(state)) - state.tasks.size
     );
   }
-  if (state.rules.neverBatch || !isShortCall(typicalMs)) return state.waiting.length;
+  if (state.rules.neverBatch || !mayBeShort(state, typicalMs)) return state.waiting.length;
   // Send only a few tasks: the first calls are slow, so batches sized by their timings are too small.
   return Math.max(tasksAtLeast, tasksPerSlot * usableSlots(state)) - state.tasks.size;
 }
@@ -464,6 +464,13 @@ function callsPerTask(state: MapState): number {
 
 function isShortCall(durationMs: number | null): durationMs is number {
   return durationMs !== null && durationMs <= mapCoreLimits.taskMs / 2;
+}
+
+/** On a busy machine the first few short calls look long, and calls that were sent singly stay single. */
+function mayBeShort({ durations }: MapState, typicalMs: number | null): boolean {
+  if (isShortCall(typicalMs)) return true;
+  const isEarly = durations.length < mapCoreLimits.durations;
+  return isEarly && (typicalMs ?? 0) <= mapCoreLimits.doubtfulMs;
 }
 
 /** Returns the median of recent durations, which discounts the slow first calls of each worker. */
