@@ -64,6 +64,7 @@ def without_storing(system: str) -> Callable[[Work, str], list[int]]:
 def main(loop: dict[str, Any]) -> None:
     system, work = loop["system"], {"double": double, "fit": fit}[loop["work"]]
     folder = tempfile.mkdtemp(prefix="out-", dir=".")
+    run_map: Callable[[Work, str], list[int]]
     run_map = {"joblib": with_joblib, "dask": with_acme}.get(system, with_acme_js)
     if loop.get("storesNothing"):
         run_map = without_storing(system)

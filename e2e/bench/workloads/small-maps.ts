@@ -61,7 +61,8 @@ export const smallMaps: readonly Workload[] = [
   {
     name: "small-batches",
     measures:
-      'batches of 8 trivial calls without pauses, of which nothing is stored. acme uses its Executor, and "joblib" is its Parallel',
+      "batches of 8 trivial calls without pauses, of which nothing is stored. " +
+      'acme uses its Executor, and "joblib" is its Parallel',
     others: ["joblib"],
     environment: "esi-acme",
     insecure: true,

@@ -149,6 +149,7 @@ class Stored(InFolder):
         self.assertEqual(self.run_calls(scaled, [4, 3, 2, 1]), [40, 30, 20, 10])
         self.assertEqual(calls(), ["1", "3"])
         self.assertEqual(list(acme_js.open_run("out").results), [10, 20, 30, 40])
+        self.assertEqual(acme_js.open_run("out").describe()["missing"], 0)
 
     def test_only_the_calls_that_read_a_changed_file_run_again(self):
         for name in "ab":

@@ -29,7 +29,11 @@ export function startSpare({ like, gracePeriodMs }: SpareSpec): void {
 }
 
 /** @param round - for a growing map, rises whenever its program has submitted further calls */
-export function withProcess<T>(spec: PythonSpec, use: ProcessCallback<T>, round?: number): Promise<T> {
+export function withProcess<T>(
+  spec: PythonSpec,
+  use: ProcessCallback<T>,
+  round?: number,
+): Promise<T> {
   const context = programContext();
   context.signal.throwIfAborted();
   thread.activeId = spec.id;

@@ -71,6 +71,8 @@ export class JournalIndex {
   sessions = 0;
   /** True if the last session has no `ended` line. */
   isOpen = false;
+  /** True if the last session went on to the end of its inputs. */
+  hasEndedInputs = false;
   /**
    * `lastCallMs` is when the last call ended. `lastEndMs` is when the last session ended, not counting
    * sessions that only submitted a detached run.
@@ -129,9 +131,11 @@ export class JournalIndex {
     if (entry.state === "began") {
       this.sessions = Math.max(this.sessions, entry.session);
       this.isOpen = true;
+      this.hasEndedInputs = false;
     } else if (entry.state === "ended") {
       if (this.isOpen && entry.outcome !== "detached") this.lastEndMs = entry.t;
       this.isOpen = false;
+      this.hasEndedInputs = entry.outcome === "done" || entry.outcome === "failed";
     } else if (entry.i < this.#idLimit) this.#addCall(entry, start);
   }
 

@@ -1,7 +1,7 @@
 // Where the calls of a map come from: lists, generators, async iterables, together or alone.
 import { expect, test } from "vitest";
 import { ParallelMap } from "../parallel-map.js";
-import type { CallSource, InputChunk } from "./call-source.js";
+import type { CallReader, InputChunk } from "./call-source.js";
 import { zipInputs } from "./inputs.js";
 import { each } from "./markers.js";
 import { range } from "./ranges.js";
@@ -16,13 +16,13 @@ async function* three(): AsyncGenerator<number> {
   yield* [1, 2, 3];
 }
 
-async function chunksOf(source: CallSource, wanted: number) {
+async function chunksOf(source: CallReader, wanted: number) {
   const chunks: InputChunk[] = [];
   await source.read(wanted, (chunk) => chunks.push(chunk));
   return chunks;
 }
 
-const take = async (source: CallSource, wanted: number) =>
+const take = async (source: CallReader, wanted: number) =>
   (await chunksOf(source, wanted)).flatMap(({ calls }) => calls);
 
 function* images() {

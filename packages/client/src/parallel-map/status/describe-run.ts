@@ -159,7 +159,8 @@ export async function describeCalls(
 ): Promise<RunDescription> {
   const { storedRun } = state;
   const { run, paths } = storedRun;
-  const { name, count: calls, created, output = "files" } = run;
+  const { name, created, output = "files" } = run;
+  const calls = run.count ?? (state.journal.hasEndedInputs ? state.count : null);
   const results = callStates.flatMap(({ result }) => result ?? []);
   const fileResults = results.filter(({ place }) => place !== "container");
   const indices = await storedArrayIndices(storedRun);
