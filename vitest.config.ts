@@ -97,7 +97,8 @@ const speed = [
 /** Gigabytes of data, minutes of kills or of load, and repeats. CI has smaller tests of the same features. */
 const soak = [
   "e2e/src/resilience/{busy-loop,gigabytes,much-data,open-files,service,ten-kills}.test.ts",
-  "e2e/src/python/{conformance,crossing}.test.ts",
+  "e2e/src/python/{conformance,crossing,module-edits}.test.ts",
+  "e2e/src/rerun/{array-samples,javascript-edits,studies}.test.ts",
   "e2e/src/client/{forgotten-futures,no-idle-slots}.test.ts",
   "e2e/src/map/{chaos,large-report,many-calls,million-rows,packed-many}.test.ts",
 ];

@@ -11,6 +11,7 @@ const introduction = `The public names of the Python package. \`help()\` shows t
 const topicsOfMain = [
   ["Maps", "notebooks", ["acme_js._map", "acme_js._arguments"]],
   ["Runs and results", "results", ["acme_js._run", "acme_js._report"]],
+  ["Futures", "executor", ["acme_js._executor"]],
   ["Workers for several maps", "batch-systems", ["acme_js._clusters"]],
   ["Errors", "troubleshooting", ["acme_js._errors", "acme_js._node"]],
   ["JavaScript functions as Dask tasks", "dask", ["acme_js"]],

@@ -44,6 +44,7 @@ export class GrowingMaps {
       )
       .finally(() => this.#maps.delete(request.id));
     this.#maps.set(request.id, { map, ended });
+    await map.whenOpen();
   }
 
   /** Ignores the calls of a map that has stopped, since Python fails them when it hears of that. */

@@ -126,9 +126,9 @@ function resultForm(options: ComputeMapOptions): PythonCallRules["form"] {
  * @param sources - the user's modules as stored in the run; by default, the current files
  */
 export function jobInProcess(
-  definition: Pick<MapDefinition, "fn" | "options" | "cwd" | "program">,
+  definition: Pick<MapDefinition, "fn" | "options" | "cwd" | "program" | "sources">,
   executable: string,
-  sources?: readonly Source[],
+  sources = definition.sources,
 ): Pick<CallJob, "fn" | "prepare" | "python"> {
   const spec = buildPythonSpec(definition, executable, sources);
   return {
@@ -150,8 +150,7 @@ export function buildPythonSpec(
   sources?: readonly Source[],
 ): PythonSpec {
   const info = getPythonInfo(fn) as PythonFunctionInfo;
-  const modules =
-    sources ?? pythonCodeFiles(info.target).modules.flatMap((path) => readSource(path) ?? []);
+  const modules = sources ?? currentSources(fn);
   const { args, script } = program ?? programArguments();
   const served = {
     ...functionWithPackage(info, cwd),
@@ -190,6 +189,12 @@ function reuseOf(served: ServedFunction, options: ComputeMapOptions): string | u
   if (!pickled && !hasCluster && options.stopClient !== false) return undefined;
   return hash("sha256", JSON.stringify(pickled ? [pickled.parts, served.commandLine] : code));
 }
+
+/** Reads the user's modules of a Python function, whose interpreter has been resolved. */
+export const currentSources = (fn: MapDefinition["fn"]): Source[] =>
+  pythonCodeFiles((getPythonInfo(fn) as PythonFunctionInfo).target).modules.flatMap(
+    (path) => readSource(path) ?? [],
+  );
 
 /** Decodes module sources. Undecodable modules are skipped; Python reports the error if they are imported. */
 function decodeSources(modules: readonly Source[]): Record<string, string> {

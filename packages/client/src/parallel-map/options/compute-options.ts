@@ -11,6 +11,7 @@ import {
   type ResultShape,
   resultDtype,
   resultLayout,
+  type Source,
   type StorageRules,
 } from "@acme/runs";
 import { computeOptionNames, mapOptions, spellingFor } from "@acme/runtime/text";
@@ -221,6 +222,8 @@ export interface MapDefinition {
   readonly only?: readonly number[] | undefined;
   /** Set if this process coordinates a detached run. */
   readonly coordinator?: Coordinator | undefined;
+  /** The modules of a Python function as they were when the map began. A run folder has its own copies. */
+  readonly sources?: readonly Source[] | undefined;
   /** Gets what each call has printed, once that call has ended. */
   readonly onOutput?: ((text: string) => void) | undefined;
   /** Called with the path of the container as soon as the container exists. */

@@ -59,6 +59,11 @@ export class GrowingMap implements Growth {
     this.ended = this.#reportOutcomes(run).finally(() => parts.cluster.leave(this));
   }
 
+  /** Resolves once the map has read the user's modules and its folder, or has been refused. */
+  async whenOpen(): Promise<void> {
+    await Promise.race([this.#opened.promise, this.ended.catch(() => {})]);
+  }
+
   /** @param calls - each with what a Python process needs to make it */
   submit(calls: readonly (readonly [SubmittedCall, carried: object])[]): void {
     this.#submissions = this.#submissions

@@ -15,7 +15,11 @@ import { CallDispatcher } from "../dispatch/call-dispatcher.js";
 import { jobGroups } from "../dispatch/job-groups.js";
 import { prestartWorkers, withClient } from "../dispatch/map-client.js";
 import { localRules } from "../dispatch/map-cluster.js";
-import { checkCallsPerProcess, resolveInterpreter } from "../dispatch/python-route.js";
+import {
+  checkCallsPerProcess,
+  currentSources,
+  resolveInterpreter,
+} from "../dispatch/python-route.js";
 import { wrapDiskFullError } from "../errors/disk-full.js";
 import { ClosedRunError } from "../errors/map-errors.js";
 import { callArguments } from "../inputs/inputs.js";
@@ -308,7 +312,11 @@ export class MapRun<R, O extends Output = "files">
       const python = await resolveInterpreter(this.#definition);
       // On Dask's workers each call is a separate task.
       if (python === undefined) this.#rules = { ...this.#rules, neverBatch: true };
-      else this.#definition = { ...this.#definition, options: { ...options, python } };
+      else {
+        // The user may edit them while the workers start.
+        const sources = writesFiles(options.output ?? "files") ? undefined : currentSources(fn);
+        this.#definition = { ...this.#definition, sources, options: { ...options, python } };
+      }
       return undefined;
     } catch (error) {
       return { error };
