@@ -202,7 +202,7 @@ const around: Record<string, (options: object) => unknown[]> = {
   "Client#whoHas": (options) => [undefined, options],
   "Client.connect": (options) => [cluster, options],
   "JobQueueCluster#waitForWorkers": (options) => [0, options],
-  "ParallelMap.growFromPython": (options) => [{}, options],
+  "ParallelMap.growFromPython": (options) => [{ name: "f", imports: [], pickled: {} }, options, {}],
   "ParallelMap.open": (options) => [folder, options],
   "ParallelMap.resume": (options) => [folder, options],
   "Queue#getBatch": (options) => [1, options],

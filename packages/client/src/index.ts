@@ -258,6 +258,7 @@ export {
   type VerifyReport,
   variablesOfCalls,
   verify,
+  versionOfMap,
   type WhichMap,
   type WhichRun,
   type Whole,

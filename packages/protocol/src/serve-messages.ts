@@ -162,8 +162,6 @@ export interface MovedRun {
 }
 
 export interface Arrangement {
-  /** The `version` for reading the step's results. Another process may move the run as soon as its map ends. */
-  readonly version: string;
   /** The folders that the block has set aside or updated so far. */
   readonly displaced: readonly string[];
   readonly moves: readonly MovedRun[];
@@ -229,6 +227,7 @@ export type ServeRequest = {
       readonly entries: readonly string[];
       readonly calls: readonly SubmittedCall[];
     }
+  | { readonly op: "versionOfMap"; readonly map: PickledMap }
   | { readonly op: "finish"; readonly map: number }
   | { readonly op: "interrupt" | "endJobs" | "endMaps" }
 );

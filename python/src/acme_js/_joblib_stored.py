@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import sys
 import threading
 from collections.abc import Callable, Iterator, Sequence
@@ -132,10 +133,17 @@ class _BlockMap(ParallelMap):
                 pickled.continue_from(stored)
         if answer["takesOtherInputs"] and not options.get("update"):
             self.extras["resume"] = {"update": True, "isRepeat": True}
-        self._step = Run(options["output_dir"], self._name)
-        self._step._which["version"] = answer["version"]
         pickled.elsewhere = folder.arrays
         self._prepared = pickled
+
+    @functools.cached_property
+    def step(self) -> Run:
+        """Its run, which refuses reads once it is another map's. Writing changes the request."""
+        run = Run(self._options["output_dir"], self._name)
+        with _pool.borrowed() as connection:
+            request = {"op": "versionOfMap", "map": self._prepared.request}
+            run._which["version"] = connection.ask(request, Display())
+        return run
 
     def all_results(self) -> list[Any]:
         values: list[Any] = []
@@ -145,9 +153,9 @@ class _BlockMap(ParallelMap):
 
     def results_from(self, start: int, end: int) -> list[Any]:
         """Returns at least the first of these results, also while the map runs."""
-        values = self._step.results._values(start, min(end, start + VALUES_AT_ONCE))
+        values = self.step.results._values(start, min(end, start + VALUES_AT_ONCE))
         # This raises if another process has put another run there meanwhile.
-        len(self._step.results)
+        len(self.step.results)
         return values
 
     def _submit(self, op: str, calls: Any, given: Any, options: Any, on_value: Any = None) -> Any:

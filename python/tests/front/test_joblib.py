@@ -40,6 +40,13 @@ class Contract(InFolder):
             got = Parallel(2)(delayed(names)(**dict.fromkeys(one, 1)) for one in orders)
         self.assertEqual(got, orders)
 
+    def test_arguments_that_share_objects_are_stored_and_read(self):
+        lists = [[1], [2, 3]]
+        for kind in "list", "generator":
+            with block(output_dir=kind):
+                got = Parallel(2, return_as=kind)(delayed(max)([one], [one]) for one in lists)
+                self.assertEqual(list(got), [[one] for one in lists])
+
     def test_calls_of_any_form_give_a_loops_values_in_order(self):
         def nested():
             threads = Parallel(2)(delayed(os.getpid)() for _ in range(2))

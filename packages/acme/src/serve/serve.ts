@@ -12,6 +12,7 @@ import {
   storedFunctionIn,
   undoMoves,
   variablesOfCalls,
+  versionOfMap,
 } from "@acme/client";
 import { ArgumentError, type PlaceRequest, type ServeRequest } from "@acme/protocol";
 import { setProgramArguments, setTypedFolder } from "@acme/runtime";
@@ -115,6 +116,8 @@ class Session {
         return this.growingMaps.end();
       case "arrange":
         return arrangeStep(request);
+      case "versionOfMap":
+        return versionOfMap(request.map);
       case "undoMoves":
         return undoMoves(request.block, request.moves);
       case "stored":

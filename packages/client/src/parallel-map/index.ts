@@ -38,7 +38,7 @@ export {
   verify,
   type WhichRun,
 } from "@acme/runs";
-export { arrangeStep, undoMoves } from "./block/arrange-step.js";
+export { arrangeStep, undoMoves, versionOfMap } from "./block/arrange-step.js";
 export { type CleanupOptions, type CleanupReport, cleanup } from "./control/cleanup.js";
 export { cancelRun, waitForRun } from "./control/end-run.js";
 export { consolidate, tidy, updateContainer } from "./control/upkeep.js";

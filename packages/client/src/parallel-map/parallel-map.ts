@@ -211,10 +211,9 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     options: ComputeMapOptions,
     parts: GrowingMapParts,
   ): GrowingMap {
-    const checked = normalizeOptions(options);
     const source = new GrowingSource(map.count);
     const pmap = ParallelMap.#fromInputs(pickledFunction(map), () => source.inputs);
-    const definition = pmap.#buildDefinition(checked);
+    const definition = pmap.#buildDefinition(normalizeOptions(options));
     // Later requests may change the directory of this process.
     return new GrowingMap({ ...definition, cwd: process.cwd() }, source, parts);
   }

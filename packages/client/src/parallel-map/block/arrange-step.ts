@@ -7,7 +7,7 @@
 import { randomUUID } from "node:crypto";
 import { rename } from "node:fs/promises";
 import { join } from "node:path";
-import type { Arrangement, ArrangeRequest, MovedRun } from "@acme/protocol";
+import type { Arrangement, ArrangeRequest, MovedRun, PickledMap } from "@acme/protocol";
 import {
   encodeInputs,
   knownRun,
@@ -50,8 +50,7 @@ export async function arrangeStep(request: ArrangeRequest): Promise<Arrangement>
   const inputs = labelledInputs(map.count, map.arguments);
   const own = await runOfFunction(folder, map.name);
   const inputsHash = (await encodeInputs(inputs)).facts.sha256;
-  const version = contentToken(code.hash, inputsHash);
-  const unchanged = { version, displaced, moves: [], takesOtherInputs: false };
+  const unchanged = { displaced, moves: [], takesOtherInputs: false };
   const isUnchanged =
     isSameCode(code, own?.run.code.at(-1)) && own?.run.inputs.sha256 === inputsHash;
   if (isUnchanged && displaced.length === 0) return unchanged;
@@ -72,10 +71,19 @@ export async function arrangeStep(request: ArrangeRequest): Promise<Arrangement>
   const others = displaced.filter((name) => choice?.needsCopy || name !== choice?.run.name);
   return {
     displaced: [...others, ...aside, ...(!isKnown && (choice ?? own) ? [String(number)] : [])],
-    version,
     moves,
     takesOtherInputs: choice !== undefined && !(stays && isUnchanged),
   };
+}
+
+/**
+ * @internal The `version` for reading a step's results. It follows from the map as it was sent, since another
+ * process may move the run as soon as that has ended.
+ */
+export async function versionOfMap(map: PickledMap): Promise<string> {
+  const { hash } = await serializeCode(pickledFunction(map));
+  const { facts } = await encodeInputs(labelledInputs(map.count, map.arguments));
+  return contentToken(hash, facts.sha256);
 }
 
 /** @internal Moves runs back, as far as their places are free. */
