@@ -84,7 +84,9 @@ itInSoak(
 
     const totals = { done: 1200, failed: 1200, skipped: 0, open: 0 };
     await expect.poll(() => statusOf(client), { timeout: 20_000 }).toMatchObject({ totals });
-    expect((await statusOf(client)).outcomes).toEqual([{ name: "load", done: 1200, failed: 1200 }]);
+    expect((await statusOf(client)).outcomes).toMatchObject([
+      { name: "load", done: 1200, failed: 1200 },
+    ]);
     const failures = () => ask<Failures>(client, "/failures.json?calls=all");
     const listed = async () => (await failures()).calls?.[0]?.failures ?? [];
     await expect.poll(listed, { timeout: 20_000 }).toHaveLength(1200);

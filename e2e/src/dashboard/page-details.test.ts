@@ -89,7 +89,7 @@ it("counts a map's failed calls correctly, and shows their inputs and output", a
   // The third that happened; the program has them in the order of its inputs.
   const index = Number(/call (\d+)/.exec(await third.innerText())?.[1]);
   expect(error.failedIndexes).toContain(index);
-  expect(await third.innerText()).toContain(`Arguments\n${index}, 7`);
+  expect(await third.innerText()).toContain(`Inputs\n${index}, 7`);
   expect(await third.innerText()).toContain(`Last output\nreading <i>${index}</i>`);
   const inputs = await page.locator(".incidents summary .inputs").allInnerTexts();
   expect(inputs.sort()).toEqual(error.failedIndexes.map((i: number) => `${i}, 7`).sort());

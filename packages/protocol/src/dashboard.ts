@@ -1,12 +1,24 @@
 // Types of the JSON responses that the scheduler's HTTP server sends to the dashboard, and of the recording
 // embedded in a standalone report. The page can draw them without further lookups. The scheduler limits the
 // length of each list, and reports how much it omitted.
+import type { CallDetails, FailedCall, MapStatus } from "./dashboard-maps.js";
 
+export {
+  type CallDetails,
+  errorKind,
+  type FailedCall,
+  type KindCount,
+  type MapStatus,
+  type TaskCall,
+  type TaskCalls,
+} from "./dashboard-maps.js";
+export { callsOfKey } from "./map-keys.js";
 export {
   type ArrayPreview,
   type CallOutput,
   type Cell,
   type FailureGroup,
+  type ImageLayout,
   type Mean,
   type PageColumn,
   pageJson,
@@ -42,7 +54,7 @@ export interface Status {
   /** The counts shown to users. Older schedulers omit this field and the next two. */
   readonly totals?: Totals;
   /** Totals per function, for the functions that ended most recently. */
-  readonly outcomes?: readonly (Pick<Totals, "done" | "failed"> & { readonly name: string })[];
+  readonly outcomes?: readonly FunctionOutcome[];
   /** The longest-running tasks, longest first. */
   readonly longest?: readonly LongRun[];
   /** Estimated time until all tasks end. Null if it depends on unknown durations or an overdue task. */
@@ -71,6 +83,14 @@ export interface Totals {
   /** The failed tasks that never ran because a dependency failed. */
   readonly skipped: number;
   readonly open: number;
+  /** The calls among `done` that did not run, because an earlier session made their results. */
+  readonly reused?: number;
+}
+
+export interface FunctionOutcome extends Pick<Totals, "done" | "failed"> {
+  readonly name: string;
+  /** Set if these are the calls of a map. Describes the latest map of this name. */
+  readonly map?: Pick<MapStatus, "callMs" | "hasProfile"> | undefined;
 }
 
 /** Returns the totals that every view shows, deriving them if the scheduler sent none. */
@@ -103,7 +123,7 @@ export interface FunctionStatus {
   readonly failed: number;
   /** Created tasks that are still wanted and have neither finished nor failed. */
   readonly open: number;
-  /** The average task duration, or null until a task has ended. */
+  /** The average duration of a task, or of a call during a map. Null until one has ended. */
   readonly durationMs: number | null;
 }
 
@@ -135,60 +155,6 @@ export interface Notice {
   readonly atMs: number;
   readonly level: string;
   readonly text: string;
-}
-
-/** The progress of a `ParallelMap`. The client reports it, because one task may run many calls. */
-export interface MapStatus {
-  readonly id: string;
-  readonly name: string;
-  readonly state: "running" | "done" | "failed" | "cancelled";
-  /** The total number of calls, or null while inputs are still being read. */
-  readonly calls: number | null;
-  readonly done: number;
-  readonly failed: number;
-  readonly startedMs: number;
-  readonly endedMs: number | null;
-  /** The results folder, or null if results are only kept in the client's memory. */
-  readonly folder: string | null;
-  readonly container: string | null;
-  /** The command that generates a results report. Older releases omit it. */
-  readonly reportCommand?: string | null;
-  /** The first few calls that failed permanently. */
-  readonly failures: readonly FailedCall[];
-  /** The number of occurrences of each {@link errorKind}, over all calls. */
-  readonly kinds: readonly { readonly kind: string; readonly count: number }[];
-}
-
-/** Normalizes an error message for grouping, by replacing numbers, quoted text and paths. */
-export function errorKind(error: string): string {
-  const line = error.trimStart().split("\n", 1)[0] as string;
-  return (
-    line
-      .slice(0, kindChars)
-      // Python's repr of an error quotes the whole message, so unquote it first.
-      .replace(/^([\w.]+)\((["'])(.*)\2\)$/, "$1: $3")
-      .replace(/(["'`])(?:(?!\1).)*\1/g, "$1…$1")
-      .replace(/(?:\/[\w.@-]+){2,}/g, "…")
-      .replace(/\b0x[\da-f]+\b|[-+]?\d[\d.,:e+-]*(?<=\d)/gi, "…")
-  );
-}
-
-/**
- * How many characters of an error determine its kind. Errors are never truncated to fewer characters, so a
- * truncated error has the same kind as the full one.
- */
-const kindChars = 400;
-
-export interface FailedCall {
-  readonly index: number;
-  readonly error: string;
-  readonly traceback: string;
-  readonly inputs: string;
-  /** Address of the worker of the last attempt; empty if it is not known. */
-  readonly worker: string;
-  /** The end of the call's output. `log` is the file with the full output. */
-  readonly output: string;
-  readonly log: string | null;
 }
 
 /** A queued or running batch job for workers. */
@@ -345,7 +311,7 @@ export interface Failure {
 
 /**
  * The response of `/task.json?key=…`. The task can also be selected by its bar in the task stream:
- * `?epoch=…&part=…&bar=…`, `?epoch=…&growing=LANE` or `?epoch=…&running=LANE`.
+ * `?epoch=…&part=…&bar=…`, or `?epoch=…&lane=…&at=…` with a time within a bar that is not yet in a part.
  */
 export interface TaskDetails {
   readonly key: string;
@@ -361,6 +327,8 @@ export interface TaskDetails {
   /** The task's history, oldest first. */
   readonly story: readonly Notice[];
   readonly failure: Failure | null;
+  /** Set for a task of a map, whose `state` and `workers` are then those of its calls. */
+  readonly calls?: readonly CallDetails[];
 }
 
 export interface RelatedTasks {

@@ -54,12 +54,13 @@ export {
   wireLimits,
 } from "./limits.js";
 export {
-  callOfKey,
+  callsOfKey,
   internalKey,
   interruptionsTopic,
   isInternalKey,
   mapKeyPrefix,
   mapOfKey,
+  mapTasksTopic,
 } from "./map-keys.js";
 export {
   type Columns,

@@ -7,11 +7,24 @@ export const mapKeyPrefix = (name: string, id: string): string => `${name}-map${
 export const mapOfKey = (key: string): string | undefined =>
   /-map([0-9a-f]{32})(?:-|$)/.exec(key)?.[1];
 
-/** Returns the call number in the key of a single-call map task, or undefined for other keys. */
-export function callOfKey(key: string): number | undefined {
-  const [, index] = /-map[0-9a-f]{32}-(?:python-\d+-)?(\d+)(?:-try\d+)?$/.exec(key) ?? [];
-  return index === undefined ? undefined : Number(index);
+/** The calls that a map task was given. They start with `first`, but their numbers may have gaps. */
+export interface CallsOfKey {
+  readonly first: number;
+  readonly count: number;
+  readonly attempt: number;
 }
+
+const callsPattern = /-map[0-9a-f]{32}-(?:python-\d+-)?(\d+)(?:\+(\d+)(?:s\d+)?)?(?:-try(\d+))?$/;
+
+/** Reads the calls from the key of a map task. Returns undefined for other keys. */
+export function callsOfKey(key: string): CallsOfKey | undefined {
+  const [, first, others = 0, attempt = 1] = callsPattern.exec(key) ?? [];
+  if (first === undefined) return undefined;
+  return { first: Number(first), count: 1 + Number(others), attempt: Number(attempt) };
+}
+
+/** The topic under which a map describes the calls of its tasks. Its events are not stored. */
+export const mapTasksTopic = "acme-map-tasks";
 
 const internalPrefix = "acme:";
 

@@ -23,6 +23,8 @@ export interface ResultsPage {
   /** Output by call number. Calls whose output was omitted have no entry. */
   readonly outputs: Readonly<Record<number, CallOutput>>;
   readonly previews: readonly ArrayPreview[];
+  /** For each call whose result was read for previews, the number of its arrays that got none. */
+  readonly omittedArrays: Readonly<Record<number, number>>;
   readonly failures: readonly FailureGroup[];
   readonly requests: { readonly seconds?: RequestedLimit; readonly bytes?: RequestedLimit };
   readonly origin: readonly (readonly [name: string, text: string])[];
@@ -78,14 +80,26 @@ export interface ArrayPreview {
   readonly name: string;
   /** The shape of the original array. */
   readonly shape: readonly number[];
-  /** The width of an image, whose `values` are in row order. */
-  readonly width?: number;
+  /** Set for an image, whose `values` are in row order. */
+  readonly image?: ImageLayout;
   /** For a curve, the original index of each value. */
   readonly indexes?: readonly number[];
   /** The values at `indexes` of another array, which is monotonic and the same in all previewed calls. */
   readonly axis?: { readonly name: string; readonly values: readonly number[] } | undefined;
   /** Non-finite values are null. */
   readonly values: readonly (number | null)[];
+}
+
+export interface ImageLayout {
+  /** The pixels of the preview. */
+  readonly width: number;
+  readonly height: number;
+  /** The width of the original picture divided by its height. */
+  readonly aspect: number;
+  /** The bytes of a colour image in base64, four per pixel. It has no `values`. */
+  readonly rgba?: string;
+  /** How the array was read, such as `RGB` or `its first slice`. */
+  readonly notes: readonly string[];
 }
 
 export interface FailureGroup {

@@ -131,26 +131,28 @@ function ErrorKindsTable(props: {
           </tr>
         </thead>
         <tbody>
-          {props.of.slice(0, pageSize).map(({ id, function: name, error, count, incidents }) => (
-            <tr key={id} class={id === props.chosen ? "chosen" : ""}>
-              <td>{number(count)}</td>
-              <td class="text">
-                <FunctionName name={name} />
-              </td>
-              <td class="text error">
-                <a
-                  href={linkTo("failures", id === props.chosen ? {} : { kind: id })}
-                  title={error}
-                  aria-current={id === props.chosen}
-                >
-                  {firstLine(error) || "no message"}
-                </a>
-              </td>
-              <td>{clock(incidents[0]?.atMs)}</td>
-              <td>{clock(incidents.at(-1)?.atMs)}</td>
-              <td>{number(new Set(incidents.map(({ worker }) => worker)).size)}</td>
-            </tr>
-          ))}
+          {props.of
+            .slice(0, pageSize)
+            .map(({ id, function: name, error, count, incidents, ...times }) => (
+              <tr key={id} class={id === props.chosen ? "chosen" : ""}>
+                <td>{number(count)}</td>
+                <td class="text">
+                  <FunctionName name={name} />
+                </td>
+                <td class="text error">
+                  <a
+                    href={linkTo("failures", id === props.chosen ? {} : { kind: id })}
+                    title={error}
+                    aria-current={id === props.chosen}
+                  >
+                    {firstLine(error) || "no message"}
+                  </a>
+                </td>
+                <td>{clock(times.firstMs)}</td>
+                <td>{clock(times.lastMs)}</td>
+                <td>{number(new Set(incidents.map(({ worker }) => worker)).size)}</td>
+              </tr>
+            ))}
         </tbody>
       </table>
       {props.skipped === 0 ? null : (
@@ -189,7 +191,7 @@ function IncidentLine({ of: incident, isOpen }: { of: Incident; isOpen: boolean 
       <details open={isOpen} onToggle={({ currentTarget }) => setExpanded(currentTarget.open)}>
         <summary>
           <span class="number">{number(incident.number)}</span>
-          <span class="soft">{incident.atMs === null ? incident.name : clock(incident.atMs)}</span>
+          <span class="soft">{incident.key === null ? incident.name : clock(incident.atMs)}</span>
           <FunctionName name={incident.function} />
           <span class="error">{firstLine(incident.error) || "no message"}</span>
           {incident.arguments ? <code class="inputs">{incident.arguments}</code> : null}
@@ -212,14 +214,11 @@ export function IncidentDetails({
   const details: [string, ComponentChildren][] = [];
   if (key === null) details.push(["Call", `${incident.name} of ${incident.function}`]);
   else if (!isOwn) details.push(["Task", <TaskLink taskKey={key} />]);
-  if (atMs !== null) details.push(["Time", clock(atMs)]);
+  details.push(["Time", clock(atMs)]);
   if (worker) {
     details.push(["Worker", <WorkerLink address={worker} />]);
-    const query = { address: worker, ...(atMs === null ? {} : { at: String(atMs) }) };
-    details.push([
-      "Worker's log",
-      <a href={linkTo("worker", query)}>{atMs === null ? "open" : "at that time"}</a>,
-    ]);
+    const query = { address: worker, at: String(atMs) };
+    details.push(["Worker's log", <a href={linkTo("worker", query)}>at that time</a>]);
   }
   if (log !== null) details.push(["Log file", <code>{log}</code>]);
   return (
@@ -228,14 +227,14 @@ export function IncidentDetails({
         <p class="failed message">{incident.error}</p>
       )}
       <DetailList of={details} />
-      <TextSection title="Arguments" text={incident.arguments} />
-      <TextSection title="Stack trace" text={incident.traceback} />
+      <TextSection title={key === null ? "Inputs" : "Arguments"} text={incident.arguments} />
+      <TextSection title={key === null ? "Traceback" : "Stack trace"} text={incident.traceback} />
       <TextSection title="Last output" text={incident.output} />
     </div>
   );
 }
 
-const TextSection = ({ title, text }: { title: string; text: string | null }) =>
+export const TextSection = ({ title, text }: { title: string; text: string | null }) =>
   text ? (
     <>
       <h3>{title}</h3>

@@ -12,10 +12,10 @@ export interface Incident {
   /** The id of its {@link IncidentKind}. */
   readonly kind: string;
   readonly traceback: string;
+  readonly atMs: number;
   /** Null if unknown. The same applies to the fields below. */
   readonly arguments: string | null;
   readonly worker: string | null;
-  readonly atMs: number | null;
   /** The task's key, or null for a map call. */
   readonly key: string | null;
   /** The last output of the call. `log` is the file with its full output. */
@@ -30,6 +30,8 @@ export interface IncidentKind {
   readonly error: string;
   /** May exceed the length of `incidents`, because a map reports details for only some failed calls. */
   readonly count: number;
+  readonly firstMs: number;
+  readonly lastMs: number;
   readonly incidents: readonly Incident[];
 }
 
@@ -43,7 +45,7 @@ export function countFailures({ count, callCount }: Failures, maps: readonly Map
   return { tasks: count, calls: callCount ?? maps.reduce((sum, { failed }) => sum + failed, 0) };
 }
 
-/** Lists the failures, oldest first. Map calls have no timestamps, so they come after all tasks. */
+/** Lists the failures, oldest first: those of tasks, and then those of each map. */
 export function listIncidents(tasks: Failures, maps: readonly MapStatus[]): Incident[] {
   let number = tasks.count;
   const merged = tasks.failures.map((failure, i) => taskIncident(failure, number - i)).reverse();
@@ -59,7 +61,6 @@ export function listIncidents(tasks: Failures, maps: readonly MapStatus[]): Inci
         function: name,
         arguments: call.inputs,
         worker: call.worker || null,
-        atMs: null,
         key: null,
         output: call.output || null,
       });
@@ -75,10 +76,10 @@ export function groupByKind(
 ): IncidentKind[] {
   const kinds = new Map<
     string,
-    { function: string; error: string; count: number; some: Incident[] }
+    { function: string; error: string; count: number; some: Incident[]; times: number[] }
   >();
   const getOrAddKind = (id: string, name: string, error: string) => {
-    const entry = kinds.get(id) ?? { function: name, error, count: 0, some: [] };
+    const entry = kinds.get(id) ?? { function: name, error, count: 0, some: [], times: [] };
     kinds.set(id, entry);
     return entry;
   };
@@ -87,19 +88,24 @@ export function groupByKind(
     if (entry.error !== incident.error) entry.error = errorKind(incident.error);
     if (incident.key !== null) entry.count += 1;
     entry.some.push(incident);
+    entry.times.push(incident.atMs);
   }
   for (const { name, kinds: reported } of maps) {
-    for (const { kind, count } of reported) {
+    for (const { kind, count, firstMs, lastMs } of reported) {
       const entry = getOrAddKind(`${name}: ${kind}`, name, kind);
       entry.count += count;
       // Not every failure of this kind has its message recorded, so show the pattern that they share.
-      if (entry.count > entry.some.length) entry.error = kind;
+      if (entry.count <= entry.some.length) continue;
+      entry.error = kind;
+      entry.times.push(firstMs, lastMs);
     }
   }
-  return Array.from(kinds, ([id, { some, ...kind }]) => ({
+  return Array.from(kinds, ([id, { some, times, ...kind }]) => ({
     id,
     ...kind,
     count: Math.max(kind.count, some.length),
+    firstMs: Math.min(...times),
+    lastMs: Math.max(...times),
     incidents: some,
   })).sort((a, b) => b.count - a.count);
 }

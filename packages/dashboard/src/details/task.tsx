@@ -3,7 +3,7 @@
 import type { RelatedTasks, TaskDetails } from "@acme/protocol/dashboard";
 import { useEffect } from "preact/hooks";
 import { useAnswer } from "../shell/asking.js";
-import { bytes, count } from "../shell/formats.js";
+import { bytes, count, taskName } from "../shell/formats.js";
 import {
   DetailList,
   FunctionName,
@@ -14,6 +14,7 @@ import {
   WorkerLink,
 } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
+import { Calls } from "./calls.js";
 import { IncidentDetails } from "./failures.js";
 import { taskIncident } from "./incidents.js";
 import { State } from "./states.js";
@@ -29,8 +30,10 @@ export function TaskView({ query }: { query: URLSearchParams }) {
   }, [key, query]);
   return (
     <div class="details">
-      {queryState.answer === undefined ? <h1>{query.get("key") ?? "Task"}</h1> : null}
-      <QueryResult of={queryState}>{(task) => <Task of={task} />}</QueryResult>
+      {queryState.answer === undefined ? <h1>{taskName(query.get("key") ?? "Task")}</h1> : null}
+      <QueryResult of={queryState}>
+        {(task) => (task.calls ? <Calls of={task} calls={task.calls} /> : <Task of={task} />)}
+      </QueryResult>
     </div>
   );
 }

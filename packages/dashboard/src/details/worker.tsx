@@ -4,6 +4,7 @@ import { LogLines } from "../events/log-lines.js";
 import { useAnswer, useQueryClient } from "../shell/asking.js";
 import { bytes, count, number, rate } from "../shell/formats.js";
 import { DetailList, FunctionName, QueryResult } from "../shell/parts.js";
+import { Steady } from "../shell/steady.js";
 import { RelatedTaskLinks } from "./task.js";
 import { TimeChart } from "./time-chart.js";
 
@@ -30,10 +31,12 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
     <>
       <h1>{worker.name}</h1>
       <p class="soft">{worker.address}</p>
-      <p class="why">
-        <b>{worker.status === "running" ? (idle === null ? "Busy." : "Idle.") : worker.status}</b>{" "}
-        {idle}
-      </p>
+      <Steady>
+        <p class="why">
+          <b>{worker.status === "running" ? (idle === null ? "Busy." : "Idle.") : worker.status}</b>{" "}
+          {idle}
+        </p>
+      </Steady>
       <DetailList
         of={[
           ["Threads", number(worker.threads)],
@@ -75,8 +78,12 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
           )}
         </section>
       ) : null}
-      <RelatedTaskLinks title="Assigned tasks" of={executing} none="No tasks." />
-      <StoredResults of={holds} />
+      <Steady>
+        <RelatedTaskLinks title="Assigned tasks" of={executing} none="No tasks." />
+      </Steady>
+      <Steady>
+        <StoredResults of={holds} />
+      </Steady>
       <section>
         <h2>Log</h2>
         <Log of={log} aroundMs={aroundMs} />

@@ -5,7 +5,7 @@ import type { ComponentChildren, RefObject } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { getStateStyle, stateStyles } from "../details/states.js";
 import { useColours } from "../shell/colours.js";
-import { number } from "../shell/formats.js";
+import { number, taskName } from "../shell/formats.js";
 import { Meter } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
 import { type Box, type Drawing, layOut, type Point } from "./layout.js";
@@ -257,6 +257,7 @@ function NodeBox({ of: node, size, at, place, link, hasSelfDependency }: NodePro
 
 /** Removes the hash from a key: `inc-1f0c…-7` becomes `inc-7`, and `('x-1f0c…', 2, 0)` becomes `x (2, 0)`. */
 function shortName({ name, function: functionName }: GraphNode): string {
+  if (taskName(name) !== name) return `${functionName} ${taskName(name)}`;
   const chunk = /^\(.*?['"],\s*(.+?),?\)$/.exec(name)?.[1];
   if (chunk !== undefined) return `${functionName} (${chunk})`;
   return name.replace(/[-_](?:[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|[\da-f]{16,})/, "");

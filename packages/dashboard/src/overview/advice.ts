@@ -10,7 +10,13 @@ import {
 import { countFailures, groupByKind, listIncidents } from "../details/incidents.js";
 import { bytes, clock, count, duration, number } from "../shell/formats.js";
 import { linkTo } from "../shell/views.js";
-import { clusterProgress, functionProgress, unresponsiveMs } from "./numbers.js";
+import {
+  clusterProgress,
+  functionProgress,
+  hasProfile,
+  unresponsiveMs,
+  workUnit,
+} from "./numbers.js";
 
 export interface Advice {
   readonly tone: "failed" | "warn" | "soft";
@@ -29,19 +35,18 @@ export interface ClusterSnapshot {
   readonly isFinal?: boolean;
 }
 
-export function advise(snapshot: ClusterSnapshot): readonly Advice[] {
-  if (snapshot.isFinal) return [...failures(snapshot)];
-  return [
-    ...noWorkers(snapshot),
-    ...failures(snapshot),
-    ...pausedWorkers(snapshot),
-    ...silentWorkers(snapshot),
-    ...unsuitableWorkers(snapshot),
-    ...busyScheduler(snapshot),
-    ...dominantFunction(snapshot),
-    ...idleThreads(snapshot),
-    ...spilledResults(snapshot),
-  ];
+const alerts = { noWorkers, failures };
+const warnings = { pausedWorkers, silentWorkers, unsuitableWorkers, busyScheduler };
+const hints = { dominantFunction, idleThreads, spilledResults };
+
+/** Returns the advice by the name of its rule, which stays the same while its numbers change. */
+export function advise(snapshot: ClusterSnapshot): ReadonlyMap<string, Advice> {
+  const rules = snapshot.isFinal ? { failures } : { ...alerts, ...warnings, ...hints };
+  return new Map(
+    Object.entries(rules).flatMap(([name, rule]) =>
+      Array.from(rule(snapshot), (advice) => [name, advice] as const),
+    ),
+  );
 }
 
 function* noWorkers({ status }: ClusterSnapshot): Generator<Advice> {
@@ -54,7 +59,7 @@ function* noWorkers({ status }: ClusterSnapshot): Generator<Advice> {
     starts.length === 0 ? "" : `, the first expected at ${clock(Math.min(...starts))}`;
   yield {
     tone: "failed",
-    problem: `${count(waiting, "task")} ${waiting === 1 ? "waits" : "wait"}: there are no workers.`,
+    problem: `${count(waiting, workUnit(status))} ${waiting === 1 ? "waits" : "wait"}: there are no workers.`,
     action:
       pending.length > 0
         ? `${count(pending.length, "job")} pending in the queue${firstStartText}.`
@@ -70,7 +75,7 @@ function* failures({ status, failures: failureData }: ClusterSnapshot): Generato
   const [kind] = groupByKind(listIncidents(failureData, status.maps), status.maps);
   const subject = [
     ...(tasks > 0 ? [count(tasks, "task")] : []),
-    ...(calls > 0 ? [count(calls, "map call", "map calls")] : []),
+    ...(calls > 0 ? [count(calls, "call")] : []),
   ];
   const skippedCount = getTotals(status).skipped;
   const skippedText = skippedCount > 0 ? `, and ${number(skippedCount)} that depend on them` : "";
@@ -148,11 +153,12 @@ function* dominantFunction({ status }: ClusterSnapshot): Generator<Advice> {
   if (busiest.running < running * 0.95 || waiting < status.threads) return;
   const { name, durationMs } = busiest.of;
   const durationText = durationMs === null ? "" : `, ${duration(durationMs)} each`;
+  const isProfiled = hasProfile(status, name);
   yield {
     tone: "soft",
     problem: `All threads are busy with ${name}${durationText}.`,
-    action: "Add workers to finish sooner; the profile shows where the time goes.",
-    link: linkTo("profile", { function: name }),
+    action: `Add workers to finish sooner${isProfiled ? "; the profile shows where the time goes" : ""}.`,
+    link: isProfiled ? linkTo("profile", { function: name }) : linkTo("workers"),
   };
 }
 

@@ -8,9 +8,11 @@ import type { StreamBars } from "../stream/bars.js";
 import {
   type FunctionProgress,
   functionProgress,
+  hasProfile,
   type PastFunction,
   type Progress,
   pastFunctions,
+  workUnit,
 } from "./numbers.js";
 
 interface FunctionsProps {
@@ -28,13 +30,16 @@ export function FunctionsTable({ status, bars, isCompact = false }: FunctionsPro
   const live = functionProgress(status);
   const past = bars === undefined ? [] : pastFunctions(status, bars.header);
   const rows = [...live.map(liveFunctionRow), ...past.map(pastFunctionRow)];
-  const shown = isCompact ? rows.slice(0, compactRows) : rows;
+  // The busiest functions get the rows, but in an order that does not change while they run.
+  const shown = (isCompact ? rows.slice(0, compactRows) : rows).toSorted((a, b) =>
+    a.name.localeCompare(b.name, "en", { numeric: true }),
+  );
   if (rows.length === 0) return <p class="soft">No tasks yet.</p>;
   const runTimes = bars?.runTimeByFunction() ?? new Map<string, number>();
   const total = [...runTimes.values()].reduce((sum, ms) => sum + ms, 0);
   return (
     <>
-      <table class={isCompact ? "brief" : ""}>
+      <table class={isCompact ? "functions brief" : "functions"}>
         <thead>
           <tr>
             <th>function</th>
@@ -43,13 +48,13 @@ export function FunctionsTable({ status, bars, isCompact = false }: FunctionsPro
             <th>running</th>
             <th>waiting</th>
             <th>failed</th>
-            <th>per task</th>
+            <th>per {workUnit(status)}</th>
             {isCompact ? null : <th title="Total compute time, and its share">total time</th>}
           </tr>
         </thead>
         <tbody>
           {shown.map((one) => (
-            <Row key={one.name} one={one}>
+            <Row key={one.name} one={one} hasProfile={hasProfile(status, one.name)}>
               {isCompact ? null : <TimeSpentCell ms={runTimes.get(one.name)} of={total} />}
             </Row>
           ))}
@@ -78,9 +83,9 @@ const liveFunctionRow = ({ of, ...progress }: FunctionProgress): FunctionRow => 
   isStuck: (of.states["no-worker"] ?? 0) > 0,
 });
 
-const pastFunctionRow = ({ name, done, failed, spentMs }: PastFunction): FunctionRow => ({
+const pastFunctionRow = ({ name, done, failed, durationMs }: PastFunction): FunctionRow => ({
   ...{ name, done, failed, running: 0, waiting: 0, all: done + failed, isStuck: false },
-  durationMs: spentMs / (done + failed),
+  durationMs,
 });
 
 const TimeSpentCell = ({ ms, of }: { ms: number | undefined; of: number }) => (
@@ -89,14 +94,19 @@ const TimeSpentCell = ({ ms, of }: { ms: number | undefined; of: number }) => (
   </td>
 );
 
-function Row({ one, children }: { one: FunctionRow; children: ComponentChildren }) {
+function Row(props: { one: FunctionRow; hasProfile: boolean; children: ComponentChildren }) {
+  const { one, children } = props;
   const { name, durationMs, isStuck, done, running, waiting, failed, all } = one;
   return (
     <tr>
       <td>
-        <a href={linkTo("profile", { function: name })} title={`Where ${name} spends its time`}>
+        {props.hasProfile ? (
+          <a href={linkTo("profile", { function: name })} title={`Where ${name} spends its time`}>
+            <FunctionName name={name} />
+          </a>
+        ) : (
           <FunctionName name={name} />
-        </a>
+        )}
       </td>
       <td class="wide">
         <Meter
@@ -108,7 +118,7 @@ function Row({ one, children }: { one: FunctionRow; children: ComponentChildren 
           ]}
         />
       </td>
-      <td>
+      <td style={{ minWidth: `${2 * number(all).length + 5}ch` }}>
         {number(done)} of {number(all)}
       </td>
       <td>{number(running)}</td>

@@ -5,7 +5,7 @@ import { useRef } from "preact/hooks";
 import { bytes, count, duration, number, percent, rate } from "../shell/formats.js";
 import { Meter, type Tone } from "../shell/parts.js";
 import type { StreamBars } from "../stream/bars.js";
-import { clusterProgress, tasksPerSecond } from "./numbers.js";
+import { clusterProgress, countRan, tasksPerSecond, workUnit } from "./numbers.js";
 
 interface HeadlineProps {
   readonly status: Status;
@@ -15,6 +15,7 @@ interface HeadlineProps {
 
 export function Headline({ status, recorded }: HeadlineProps) {
   const { done, running, waiting, failed, all } = clusterProgress(status);
+  const unit = workUnit(status);
   const perSecond = useSpeed(status);
   const { memory, threads } = status;
   const { usedBytes, limitBytes, spilledBytes } = memory;
@@ -33,7 +34,7 @@ export function Headline({ status, recorded }: HeadlineProps) {
         />
       </p>
       <dl>
-        <Tile name="done" tone="done" value={number(done)} note={`of ${count(all, "task")}`} />
+        <Tile name="done" tone="done" value={number(done)} note={`of ${count(all, unit)}`} />
         <Tile
           name="running"
           tone="running"
@@ -54,7 +55,7 @@ export function Headline({ status, recorded }: HeadlineProps) {
         />
         <Tile name="time left" {...timeLeft(status, running + waiting)} />
         <Tile
-          name="tasks per second"
+          name={`${unit}s per second`}
           value={rate(average ?? perSecond)}
           note={average === null ? "now" : "on average"}
         />
@@ -103,13 +104,12 @@ function waitingReason({ tasks, workerCount }: Status, waitingTotal: number): st
   return waiting > queued ? "for dependencies" : "for a free thread";
 }
 
-function timeLeft(
-  { timeLeftMs, workerCount, longest }: Status,
-  openCount: number,
-): Omit<TileProps, "name"> {
+function timeLeft(status: Status, openCount: number): Omit<TileProps, "name"> {
+  const { timeLeftMs, workerCount, longest } = status;
   if (openCount === 0) return { value: "–", note: "nothing to do" };
   if (timeLeftMs !== null) return { value: duration(timeLeftMs), note: "about" };
-  if (longest?.some((run) => run.isOverdue)) return { value: "–", note: "a task is overdue" };
+  if (longest?.some((run) => run.isOverdue))
+    return { value: "–", note: `a ${workUnit(status)} is overdue` };
   return { value: "–", note: workerCount === 0 ? "no workers" : "not known yet" };
 }
 
@@ -130,7 +130,6 @@ function useSpeed(status: Status): number | null {
 }
 
 function averageSpeed(status: Status, bars: StreamBars): number | null {
-  const { done, failed } = clusterProgress(status);
   const seconds = (bars.lastMs - bars.firstMs) / 1000;
-  return seconds > 0 ? (done + failed) / seconds : null;
+  return seconds > 0 ? countRan(status) / seconds : null;
 }

@@ -67,6 +67,8 @@ export interface PastFunction {
   readonly done: number;
   readonly failed: number;
   readonly spentMs: number;
+  /** The mean duration of a task, or of a call if the function was mapped. */
+  readonly durationMs: number | null;
 }
 
 /** Lists the functions that remain only in the task stream, by descending compute time. */
@@ -86,14 +88,35 @@ export function pastFunctions(
   // use the scheduler's counts of final outcomes where they exist.
   const outcomesByName = new Map(outcomes.map((one) => [one.name, one]));
   return past
-    .map((one) => ({ ...one, ...outcomesByName.get(one.name) }))
+    .map((runs) => {
+      const { map, ...counts } = outcomesByName.get(runs.name) ?? {};
+      const runCount = runs.done + runs.failed;
+      const durationMs = map?.callMs ?? (runCount === 0 ? null : runs.spentMs / runCount);
+      return { ...runs, ...counts, durationMs };
+    })
     .filter(({ name, done, failed }) => !live.has(name) && done + failed > 0)
     .sort((a, b) => b.spentMs - a.spentMs);
 }
 
+/** Counts the tasks and calls that have ended on this cluster, without the results that a resume found. */
+export function countRan(status: Status): number {
+  const { done, failed, reused = 0 } = getTotals(status);
+  return done + failed - reused;
+}
+
+/** Returns what the counts are of: calls if all work comes from maps, and otherwise tasks. */
+export function workUnit({ outcomes = [], functions }: Status): "call" | "task" {
+  const mapped = new Set(outcomes.flatMap(({ name, map }) => (map ? name : [])));
+  const names = [...outcomes, ...functions].map(({ name }) => name);
+  return mapped.size > 0 && names.every((name) => mapped.has(name)) ? "call" : "task";
+}
+
+/** Whether the profile shows the function's own code. */
+export const hasProfile = ({ outcomes = [] }: Status, name: string): boolean =>
+  outcomes.find((one) => one.name === name)?.map?.hasProfile !== false;
+
 /** Returns tasks per second between two status responses, or null if they cannot be compared. */
 export function tasksPerSecond(before: Status | undefined, now: Status): number | null {
   if (before === undefined || before.id !== now.id || now.atMs <= before.atMs) return null;
-  const endedCount = (status: Status) => getTotals(status).done + getTotals(status).failed;
-  return Math.max(0, (1000 * (endedCount(now) - endedCount(before))) / (now.atMs - before.atMs));
+  return Math.max(0, (1000 * (countRan(now) - countRan(before))) / (now.atMs - before.atMs));
 }

@@ -4,8 +4,10 @@ import { TimeChart } from "../details/time-chart.js";
 import { useAnswer } from "../shell/asking.js";
 import { bytes, number, rate } from "../shell/formats.js";
 import { QueryResult } from "../shell/parts.js";
+import { workUnit } from "./numbers.js";
 
-export function HistoryCharts({ status: { threads, memory } }: { status: Status }) {
+export function HistoryCharts({ status }: { status: Status }) {
+  const { threads, memory } = status;
   return (
     <QueryResult of={useAnswer("history.json", {}, 5000)}>
       {(history) =>
@@ -21,7 +23,7 @@ export function HistoryCharts({ status: { threads, memory } }: { status: Status 
               most={threads}
             />
             <TimeChart
-              title="Tasks per second"
+              title={workUnit(status) === "call" ? "Calls per second" : "Tasks per second"}
               history={history}
               column="tasksPerSecond"
               format={rate}

@@ -1,12 +1,13 @@
 // The default view: progress, task stream, failures and advice.
-import type { Status } from "@acme/protocol/dashboard";
+import type { MapStatus, Status } from "@acme/protocol/dashboard";
 import { useAnswer, usePolling, useQueryClient } from "../shell/asking.js";
 import { endedMap } from "../shell/map-end.js";
 import { Panel, QueryResult } from "../shell/parts.js";
+import { Steady, useHeld } from "../shell/steady.js";
 import { linkTo } from "../shell/views.js";
 import { useTimeline } from "../stream/feed.js";
 import { Jobs, MapSummary, Maps } from "./activities.js";
-import { advise } from "./advice.js";
+import { type Advice, advise } from "./advice.js";
 import { FunctionsTable } from "./functions.js";
 import { Headline } from "./headline.js";
 import { LongestRunning } from "./longest.js";
@@ -36,28 +37,35 @@ function OverviewContent({ status, isFinal }: ContentProps) {
   const workers = useWorkers(status);
   const { atMs, maps } = status;
   const jobs = isFinal ? [] : status.jobs;
-  const finishedMap = endedMap(status, isFinal);
+  const finishedMap = useFinishedMap(status, isFinal);
+  const advice = useAdvice({ status, workers, isFinal });
   return (
     <>
       {finishedMap && <MapSummary of={finishedMap} atMs={atMs} />}
       {finishedMap && isFinal ? null : (
         <Headline status={status} recorded={isRecorded || isFinal ? (bars ?? null) : null} />
       )}
-      <AdviceList {...{ status, workers, isFinal }} />
+      <AdviceList of={advice.filter(({ tone }) => tone !== "soft")} />
       <Stream status={status} workers={workers} />
-      <LongestRunning of={isFinal ? [] : (status.longest ?? [])} />
       <div class="columns">
         <Panel
           title="Functions"
           class={isFinal ? "whole" : ""}
           aside={<a href={linkTo("tasks")}>all</a>}
         >
-          <FunctionsTable status={status} bars={bars} isCompact />
+          <Steady>
+            <FunctionsTable status={status} bars={bars} isCompact />
+          </Steady>
         </Panel>
         {isFinal ? null : (
           <Panel title="Workers" aside={<a href={linkTo("workers")}>all</a>}>
-            <Workers workers={workers} atMs={atMs} bars={bars} />
+            <Steady>
+              <Workers workers={workers} atMs={atMs} bars={bars} />
+            </Steady>
           </Panel>
+        )}
+        {isFinal || (isRecorded && !status.longest?.length) ? null : (
+          <LongestRunning status={status} />
         )}
         <Panel title="Over time" class="whole">
           <HistoryCharts status={status} />
@@ -73,8 +81,19 @@ function OverviewContent({ status, isFinal }: ContentProps) {
           </Panel>
         )}
       </div>
+      {/* Hints come last, where they move nothing. */}
+      <AdviceList of={advice.filter(({ tone }) => tone === "soft")} />
     </>
   );
+}
+
+/** A program that runs one map after another is idle for less than this in between. */
+const betweenMapsMs = 3000;
+
+function useFinishedMap(status: Status, isFinal: boolean): MapStatus | undefined {
+  const map = endedMap(status, isFinal);
+  const work = useHeld(new Map(map ? [] : [["work", true]]), status.atMs, betweenMapsMs);
+  return isFinal || work.length === 0 ? map : undefined;
 }
 
 /** Returns all workers, with an extra request if the list in the status is truncated. */
@@ -88,10 +107,23 @@ export function useWorkers({ workers, workerCount }: Status): Status["workers"] 
   return isTruncated ? (answer ?? workers) : workers;
 }
 
-function AdviceList({ status, workers, isFinal }: ContentProps & { workers: Status["workers"] }) {
+/** Warnings and hints depend on the load of the moment, so they stay this long after their cause has gone. */
+const adviceHoldMs = 10_000;
+
+function useAdvice({
+  status,
+  workers,
+  isFinal,
+}: ContentProps & { workers: Status["workers"] }): Advice[] {
   const { answer: failures } = useAnswer("failures.json", {}, 5000);
   const { answer: history } = useAnswer("history.json", {}, 5000);
-  const advice = advise({ status, workers, failures, history, isFinal });
+  const advice = [...advise({ status, workers, failures, history, isFinal })];
+  const alerts = advice.flatMap(([, one]) => (one.tone === "failed" ? one : []));
+  const others = new Map(advice.filter(([, { tone }]) => tone !== "failed"));
+  return [...alerts, ...useHeld(others, status.atMs, isFinal ? 0 : adviceHoldMs)];
+}
+
+function AdviceList({ of: advice }: { of: readonly Advice[] }) {
   if (advice.length === 0) return null;
   return (
     <ul class="panel advice">

@@ -114,7 +114,7 @@ function WorkersTable({
   const runningByWorker = bars?.runningByWorker();
   return (
     <>
-      <table>
+      <table class="workers">
         <thead>
           <tr>
             {(Object.keys(sortKeys) as SortColumn[]).map((name) => (
@@ -161,8 +161,8 @@ function Row({ worker, atMs, threadsByFunction }: RowProps) {
   const { address, name, threads, cpuPercent, memoryBytes, memoryLimitBytes } = worker;
   const memoryShare = share(memoryBytes, memoryLimitBytes);
   const problem = describeProblem(worker, atMs);
-  // Very short tasks are never reported as running, so a worker can be busy with no function to show.
-  const fallbackText = busyThreads(worker) > 0 ? "short tasks" : problem === null ? "idle" : "";
+  // Tasks are reported as running only with a heartbeat, so a worker can be busy with no function to show.
+  const fallbackText = busyThreads(worker) > 0 ? "busy" : problem === null ? "idle" : "";
   const activities = [...(threadsByFunction ?? [])].map(([one, times]) =>
     times > 1 ? `${times} × ${one}` : one,
   );

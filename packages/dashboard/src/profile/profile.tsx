@@ -15,6 +15,11 @@ export function ProfileView({ query }: { query: URLSearchParams }) {
   const queryState = useAnswer("profile.json", Object.fromEntries(query), 2000);
   const status = useAnswer("status.json").answer;
   const [search, setSearch] = useState("");
+  const unsampled = (status?.outcomes ?? [])
+    .filter(
+      ({ name, map }) => map?.hasProfile === false && (query.get("function") ?? name) === name,
+    )
+    .map(({ name }) => name);
   return (
     <Panel
       title="Time by function"
@@ -26,6 +31,12 @@ export function ProfileView({ query }: { query: URLSearchParams }) {
         )}
         <SearchField what="names and files" text={search} onChange={setSearch} />
       </div>
+      {unsampled.length === 0 ? null : (
+        <p class="warn unsampled">
+          The calls of {unsampled.join(", ")} run in Python or in a program, and are not sampled.
+          The profile has only the workers' JavaScript.
+        </p>
+      )}
       <QueryResult of={queryState}>
         {(profile) =>
           profile.samples === 0 ? (

@@ -1,19 +1,17 @@
-// Previews the arrays that calls returned, as curves in one chart or images on one colour scale. The report
+// Previews the arrays that calls returned, as curves in one chart or as images. The report
 // contains the arrays already downsampled.
 import type { ArrayPreview } from "@acme/protocol/dashboard";
 import { groupBy } from "@acme/runtime/values";
 import * as Plot from "@observablehq/plot";
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { count } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
 import { Chart } from "./chart.js";
-import { colourRange } from "./colour-scale.js";
+import { Images, isStretched } from "./images.js";
 import { ColumnSelect, filteredText } from "./plots.js";
 import { colourByColumn, maxColourLevels, numberAxis } from "./result-charts.js";
 import type { Column, OpenCall, Run } from "./run.js";
 
-/** The number of images shown before the user clicks "Show all". */
-const maxImages = 16;
 /** Curves with at most this many points get markers, so that a point between two gaps is visible. */
 const maxMarkedPoints = 30;
 
@@ -29,9 +27,13 @@ export function Arrays({ run, rows, open }: { run: Run; rows: readonly number[];
     const shown = run.page.previews.filter(({ call }) => calls.has(call));
     return groupPreviews(shown.sort((a, b) => a.call - b.call));
   }, [run, rows]);
-  if (groups.length === 0) return null;
+  const unreadCount = useMemo(() => rows.filter((row) => isUnread(run, row)).length, [run, rows]);
+  if (run.page.previews.length === 0 || groups.length + unreadCount === 0) return null;
   return (
     <Panel title="Arrays" class="arrays" aside={filteredText(run, rows)}>
+      {unreadCount === 0 ? null : (
+        <p class="soft">The report has no room for the arrays of {count(unreadCount, "call")}.</p>
+      )}
       {groups.map(([key, previews]) => (
         <Group key={key} run={run} previews={previews} open={open} />
       ))}
@@ -39,7 +41,22 @@ export function Arrays({ run, rows, open }: { run: Run; rows: readonly number[];
   );
 }
 
-export function CallArrays({ run, call }: { run: Run; call: number }) {
+/** Whether a call has a result that was not searched for arrays, because of the report's limits. */
+const isUnread = (run: Run, row: number): boolean =>
+  run.column("status").values[row] === "done" && !(run.callAt(row) in run.page.omittedArrays);
+
+export function CallArrays({ run, row }: { run: Run; row: number }) {
+  const call = run.callAt(row);
+  const omittedCount = run.page.omittedArrays[call] ?? 0;
+  const hasValues = run.columns.some(
+    ({ role, values }) => role === "result" && values[row] !== null,
+  );
+  // In a large run of plain numbers, most calls are unread and lack nothing.
+  const mayLackArrays =
+    isUnread(run, row) &&
+    (run.page.previews.length > 0 ||
+      !hasValues ||
+      Object.keys(run.page.omittedArrays).length === 0);
   const groups = useMemo(
     () => groupPreviews(run.page.previews.filter((one) => one.call === call)),
     [run, call],
@@ -49,21 +66,35 @@ export function CallArrays({ run, call }: { run: Run; call: number }) {
       {groups.map(([key, previews]) => (
         <Group key={key} run={run} previews={previews} />
       ))}
+      {mayLackArrays || omittedCount > 0 ? (
+        <>
+          <h3>Not shown</h3>
+          <p class="soft">
+            The report has no room for{" "}
+            {mayLackArrays ? "this call's arrays" : count(omittedCount, "more array")}. The run
+            folder has the whole result.
+          </p>
+        </>
+      ) : null}
     </>
   );
 }
 
 const groupPreviews = (previews: readonly ArrayPreview[]) => [
-  ...groupBy(previews, ({ name, width }) => `${name} ${width === undefined}`),
+  ...groupBy(
+    previews,
+    ({ name, image }) => `${name} ${image ? image.rgba === undefined : "curve"}`,
+  ),
 ];
 
 function Group(props: Props) {
   const { previews } = props;
-  const [{ name, shape, width, axis }] = previews as [ArrayPreview];
+  const [{ name, shape, image, axis }] = previews as [ArrayPreview];
   const haveSameShape = previews.every((one) => String(one.shape) === String(shape));
   const details = [
     haveSameShape ? `${shape.join(" × ")} values` : "of different shapes",
-    shape.filter((size) => size > 1).length > 2 && "its first slice",
+    ...new Set(previews.flatMap((one) => one.image?.notes ?? [])),
+    previews.some((one) => one.image && isStretched(one.image)) && "stretched to be visible",
     previews.some(({ values }) => values.includes(null)) && "blank where NaN or infinite",
     axis && `against ${axis.name}, which looks like its axis`,
     props.open && count(previews.length, "call"),
@@ -73,7 +104,7 @@ function Group(props: Props) {
       <h3>
         {name} ({details.filter(Boolean).join(", ")})
       </h3>
-      {width === undefined ? <Curves {...props} /> : <Images {...props} />}
+      {image === undefined ? <Curves {...props} /> : <Images {...props} />}
     </>
   );
 }
@@ -128,69 +159,4 @@ function Curves({ run, previews, open }: Props) {
       />
     </div>
   );
-}
-
-/** Values of both signs get a scale with zero in its middle. */
-function imageColourScale(previews: readonly ArrayPreview[]): Plot.ScaleOptions {
-  const { type, domain, isClipped } = colourRange(
-    previews.flatMap((one) => one.values.filter((v) => v !== null)),
-  );
-  const [min, max] = domain;
-  const scale = { type, clamp: true, ...(isClipped && { label: "outliers are off the scale" }) };
-  if (!(min < 0 && max > 0)) return { ...scale, scheme: "viridis", domain };
-  const maxMagnitude = Math.max(max, -min);
-  return { ...scale, scheme: "burd", domain: [-maxMagnitude, maxMagnitude] };
-}
-
-function Images({ run, previews, open }: Props) {
-  const [showsAll, setShowsAll] = useState(false);
-  const color = useMemo(() => imageColourScale(previews), [previews]);
-  const legend = useRef<HTMLDivElement>(null);
-  useEffect(() => {
-    legend.current?.replaceChildren(Plot.legend({ color, ticks: 4, tickFormat: "~g" }));
-  }, [color]);
-  const shown = showsAll ? previews : previews.slice(0, maxImages);
-  return (
-    <>
-      <div ref={legend} />
-      <div class="images">
-        {shown.map((preview) => {
-          const row = run.rowOf(preview.call) as number;
-          const picture = <Picture key={preview.call} preview={preview} color={color} />;
-          if (open === undefined) return picture;
-          return (
-            <button
-              type="button"
-              key={preview.call}
-              title={run.inputsText(row)}
-              onClick={() => open(row)}
-            >
-              {picture}
-              <span>{run.inputsText(row) || run.callName(row)}</span>
-            </button>
-          );
-        })}
-      </div>
-      {shown.length === previews.length ? null : (
-        <button type="button" onClick={() => setShowsAll(true)}>
-          Show all {previews.length}
-        </button>
-      )}
-    </>
-  );
-}
-
-function Picture({ preview, color }: { preview: ArrayPreview; color: Plot.ScaleOptions }) {
-  const canvas = useRef<HTMLCanvasElement>(null);
-  const { values, width = 1 } = preview;
-  useEffect(() => {
-    const context = canvas.current?.getContext("2d") as CanvasRenderingContext2D;
-    const scale = Plot.scale({ color });
-    for (const [at, value] of values.entries()) {
-      if (value === null) continue;
-      context.fillStyle = scale.apply(value);
-      context.fillRect(at % width, Math.floor(at / width), 1, 1);
-    }
-  }, [preview, color]);
-  return <canvas ref={canvas} width={width} height={values.length / width} />;
 }

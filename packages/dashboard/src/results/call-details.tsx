@@ -40,7 +40,7 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
       />
       <Values run={run} row={row} title="Inputs" of="input" />
       <Values run={run} row={row} title="Results" of="result" />
-      <CallArrays run={run} call={call} />
+      <CallArrays run={run} row={row} />
       {error === null ? null : (
         <>
           <h3>Error</h3>

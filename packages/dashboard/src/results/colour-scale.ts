@@ -5,11 +5,11 @@ import { isLogarithmic } from "./plot-choice.js";
 const outlierSpreads = 3;
 
 /** Takes finite values. `isClipped` says that outliers lie outside of the domain. */
-export function colourRange(values: readonly number[]) {
+export function colourRange(values: readonly number[], { mayBeLog = true } = {}) {
   const sorted = values.toSorted((a, b) => a - b);
   const trimCount = sorted.length < 5 ? 0 : Math.ceil((sorted.length - 1) / 10);
   const middle = sorted.slice(trimCount, sorted.length - trimCount);
-  const isLog = isLogarithmic(sorted) && (middle.at(-1) ?? 0) >= 10 * (middle[0] ?? 0);
+  const isLog = mayBeLog && isLogarithmic(sorted) && (middle.at(-1) ?? 0) >= 10 * (middle[0] ?? 0);
   const transform = isLog ? Math.log : Number;
   const [low, high] = [transform(middle[0] ?? 0), transform(middle.at(-1) ?? 0)];
   const outlierDistance = outlierSpreads * (high - low) || Number.POSITIVE_INFINITY;

@@ -1,5 +1,6 @@
 // Formats numbers and times for all views. Unknown values appear as a dash, never as NaN, null or
 // undefined.
+import { callsOfKey } from "@acme/protocol/dashboard";
 import { formatBytes } from "@acme/runtime/text";
 
 const noValue = "–";
@@ -16,6 +17,14 @@ export const number = (value: OptionalNumber): string =>
 /** Formats a count with its noun: `1 thread`, `2 threads`. */
 export const count = (value: OptionalNumber, singular: string, plural = `${singular}s`): string =>
   `${number(value)} ${value === 1 ? singular : plural}`;
+
+/** Names a map's task by its calls: `call 7`, `call 16 and 3 more`. Other tasks have only their key. */
+export function taskName(key: string): string {
+  const calls = callsOfKey(key);
+  if (calls === undefined) return key;
+  const others = calls.count > 1 ? ` and ${number(calls.count - 1)} more` : "";
+  return `call ${calls.first}${others}${calls.attempt > 1 ? `, attempt ${calls.attempt}` : ""}`;
+}
 
 /** Formats a rate: `0.4`, `12`, `1,234`. */
 export function rate(value: OptionalNumber): string {

@@ -4,7 +4,7 @@ import type { ComponentChildren, JSX, RefObject } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import type { QueryState } from "./asking.js";
 import { useColours } from "./colours.js";
-import { clock, count, toSeverity } from "./formats.js";
+import { clock, count, taskName, toSeverity } from "./formats.js";
 import { linkTo } from "./views.js";
 
 /** The semantic colours, which are defined in page.css. */
@@ -82,7 +82,7 @@ export function FunctionName({ name }: { name: string }) {
 
 export const TaskLink = ({ taskKey }: { taskKey: string }) => (
   <a class="key" href={linkTo("task", { key: taskKey })} title={taskKey}>
-    {taskKey}
+    {taskName(taskKey)}
   </a>
 );
 

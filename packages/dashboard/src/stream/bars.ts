@@ -194,8 +194,11 @@ export class StreamBars {
 
   #readBar({ columns, source }: BarBlock, i: number): Bar {
     const lane = columns.lane[i] as number;
+    const middleMs = (columns.startMs[i] as number) + (columns.durationMs[i] as number) / 2;
     const index: Record<string, number> =
-      typeof source === "string" ? { [source]: lane } : { part: source.part, bar: i };
+      typeof source === "string"
+        ? { lane, at: Math.max(0, middleMs) }
+        : { part: source.part, bar: i };
     const query = { epoch: String(this.#epoch) } as Record<string, string>;
     for (const [name, value] of Object.entries(index)) query[name] = String(value);
     return {

@@ -55,6 +55,7 @@ export function TaskStream({
   const mergedBars = usePicture(canvas, { bars, rows, window, width, gutter, nameOf });
 
   const spanMs = window.toMs - window.fromMs;
+  const note = groupingNote(rows, { mergedBars, msPerPixel: spanMs / Math.max(1, width - gutter) });
   const msAt = (x: number) => window.fromMs + ((x - gutter) / (width - gutter)) * spanMs;
   const zoom = (factor: number, atMs = msAt(width)) =>
     setView((now) => zoomView(now, factor, atMs, run));
@@ -109,8 +110,8 @@ export function TaskStream({
             ✕ {count(workerFilter?.size, "worker")} only
           </button>
         )}
-        <span class="soft">
-          {groupingNote(rows, { mergedBars, msPerPixel: spanMs / Math.max(1, width - gutter) })}
+        <span class="soft" title={note}>
+          {note}
         </span>
       </div>
       <div class="plot" ref={plot}>

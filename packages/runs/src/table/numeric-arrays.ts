@@ -10,6 +10,8 @@ export interface NumericArray {
   readonly name: string;
   readonly shape: readonly number[];
   readonly data: Float64Array;
+  /** The type in which the call returned the elements. */
+  readonly dtype?: NDArray["dtype"];
 }
 
 /**
@@ -37,6 +39,6 @@ export async function numericArrays(state: RunState, call: CallState): Promise<N
     // Skip complex arrays, whose data has two entries per element.
     if (array === undefined || size < 2 || array.data.length !== size) return [];
     const data = orElse(() => convert(array, "float64").data as Float64Array, undefined);
-    return data === undefined ? [] : { name, shape: array.shape, data };
+    return data === undefined ? [] : { name, shape: array.shape, data, dtype: array.dtype };
   });
 }

@@ -228,6 +228,15 @@ export const coreLimits = Object.freeze({
   activityFailures: 10,
   /** Failed calls kept across all maps. A map's first `maxFailures` include stack and output. */
   maxFailedCalls: 10_000,
+  /**
+   * Characters kept of the inputs and tracebacks behind the bars of all maps. Each call counts as
+   * `mapCallChars` more, so this is about 30,000 calls with short inputs.
+   */
+  mapTasksChars: 8_000_000,
+  mapCallChars: 200,
+  /** The tasks that are read from one report of a map, and the calls of each. */
+  reportedTasks: 2_000,
+  reportedCalls: 10,
   /** The length of the list of long-running tasks, and the minimum running time to appear in it. */
   longRuns: 10,
   longRunMs: 1_000,

@@ -57,17 +57,18 @@ export function taskPage(state: SchedulerState, query: URLSearchParams): TaskDet
 }
 
 function barKey(state: SchedulerState, query: URLSearchParams) {
-  const { epoch, part, bar, growing, running } = parseNumberParams(
-    query,
-    ...(["epoch", "part", "bar", "growing", "running"] as const),
-  );
+  const {
+    epoch,
+    part = 0,
+    bar = 0,
+    lane,
+    at = 0,
+  } = parseNumberParams(query, ...(["epoch", "part", "bar", "lane", "at"] as const));
   if (epoch === undefined) throw new QueryError("specify a task: ?key=… or ?epoch=…&part=…&bar=…");
-  const key =
-    growing !== undefined
-      ? view.keyOfBar(state, { epoch, growing })
-      : running !== undefined
-        ? view.keyOfBar(state, { epoch, running })
-        : view.keyOfBar(state, { epoch, part: part ?? 0, bar: bar ?? 0 });
+  const key = view.keyOfBar(
+    state,
+    lane === undefined ? { epoch, part, bar } : { epoch, lane, atMs: at },
+  );
   if (key !== null) return key;
   throw new QueryError("this bar is several short runs, or it has been joined with others since");
 }

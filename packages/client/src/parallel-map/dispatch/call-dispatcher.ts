@@ -44,7 +44,8 @@ import { watchStarts } from "../report/continued-calls.js";
 import { requestAdvice } from "../report/request-advice.js";
 import type { RunPrinter } from "../report/run-printer.js";
 import type { MapReportBuilder } from "../report/run-report.js";
-import { type ShownArguments, toShownArguments } from "../report/shown-arguments.js";
+import { shownArgumentsText, toShownArguments } from "../report/shown-arguments.js";
+import { TaskDescriptions } from "../report/task-descriptions.js";
 import { rewriteValuePath } from "../report/value-path.js";
 import { parseCategories, WarnedCalls } from "../report/warned-calls.js";
 import type { RunSession } from "../session/run-session.js";
@@ -80,6 +81,8 @@ export class CallDispatcher {
   hasStarted = false;
   /** The id shared by the keys of this map's tasks. Set when dispatching starts. */
   mapId: string | undefined;
+  /** What the dashboard shows of the tasks. Set when dispatching to acme's scheduler starts. */
+  descriptions: TaskDescriptions | undefined;
   /** The batch jobs that were started for this map and end with it. */
   ownJobs: BatchJobs | undefined;
   readonly usages: CallUsages;
@@ -144,10 +147,14 @@ export class CallDispatcher {
     return this.#warnedCalls.text(calls, readHint, options.advice === "python");
   }
 
-  /** Returns the arguments of the call with this number, or undefined if the call is not in flight. */
-  argumentsOf(taskId: number): ShownArguments | undefined {
-    const callArgs = this.#callArgs.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
-    return callArgs && toShownArguments(this.#definition, callArgs);
+  /** Formats the inputs of the call with this number. Returns undefined if the call is not in flight. */
+  inputsOf(taskId: number): string | undefined {
+    return this.#inputsAt(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
+  }
+
+  #inputsAt(index: number, error?: Error): string | undefined {
+    const callArgs = this.#callArgs.get(index);
+    return callArgs && shownArgumentsText(toShownArguments(this.#definition, callArgs, error));
   }
 
   /** Delivers the results of earlier sessions without running any call. */
@@ -170,6 +177,9 @@ export class CallDispatcher {
   async run(client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
     const task = await this.#buildTask(client, signal);
     this.mapId = mapOfKey(task.prefix);
+    const inputsOf = (index: number, error?: Error) => this.#inputsAt(index, error) ?? "";
+    if (client && !client.session.isDask)
+      this.descriptions = new TaskDescriptions({ idOf: task.idOf, inputsOf });
     const source = this.#definition.inputs.open();
     // Calls with individual requests cannot be batched, since a task has one size and one time limit.
     const rules = this.#definition.inputs.requests
@@ -193,6 +203,7 @@ export class CallDispatcher {
           },
           act: (out) => {
             if (out.cancel.length > 0) sender.cancel(out.cancel);
+            this.descriptions?.onSent(out.send);
             if (out.send.length > 0)
               sender.send(out.send, (index) => this.#callArgs.get(index) as CallArgs);
             if (out.remaining !== null) sender.reportRemaining?.(out.remaining);
@@ -264,6 +275,7 @@ export class CallDispatcher {
     onFatal: (error: unknown) => void,
   ): CallSender {
     const onEvent = (event: MapEvent) => {
+      this.descriptions?.onEvent(event);
       if (event.type === "packed") {
         if (!this.hasStarted) this.ownJobs?.releaseIdle();
         this.hasStarted = true;

@@ -17,6 +17,7 @@ import { currentClient, setCurrentClient } from "../../current-client.js";
 import { isInTask } from "../../in-task.js";
 import type { ProvideOptions } from "../../provide-options.js";
 import { getPickled, getPythonInfo } from "../../python/python-function.js";
+import { existingOrigins } from "../options/cluster-origins.js";
 import type { ComputeMapOptions, MapDefinition } from "../options/compute-options.js";
 import { idleAllocationWarning } from "../report/idle-allocation.js";
 import { jobGroups } from "./job-groups.js";
@@ -135,8 +136,8 @@ function spareSpecFor(definition: MapDefinition) {
 }
 
 function describeClient({ client }: MapClientOptions): string {
-  if (client !== undefined) return "the given client";
-  return isInTask() ? "the cluster that runs this task" : "the current client";
+  if (client !== undefined) return existingOrigins.given;
+  return isInTask() ? existingOrigins.task : existingOrigins.current;
 }
 
 /**

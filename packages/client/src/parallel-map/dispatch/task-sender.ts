@@ -308,15 +308,15 @@ interface PackedBatches {
   readonly options: TaskOptions;
 }
 
+const attemptSuffix = (attempt: number): string => (attempt > 1 ? `-try${attempt}` : "");
+
 /** Returns a task's key, which is unique to its calls and attempt within the run. */
 export function batchTaskKey(
   { prefix, batchMark, idOf }: MapTask,
   { indexes, attempt }: CallBatch,
 ): TaskKey {
   const batchSuffix = indexes.length > 1 ? `+${indexes.length - 1}${batchMark}` : "";
-  return taskKey(
-    `${prefix}-${idOf(indexes[0] as number)}${batchSuffix}${attempt > 1 ? `-try${attempt}` : ""}`,
-  );
+  return taskKey(`${prefix}-${idOf(indexes[0] as number)}${batchSuffix}${attemptSuffix(attempt)}`);
 }
 
 /** Returns the options in which this task differs from the other tasks of its map. */
@@ -349,8 +349,8 @@ async function packPythonCalls(
   const argumentsOf = (index: number) =>
     assembleArguments(layout, [...callArgsOf(index), ...shared]);
   const { executor: _, ...options } = packing.options;
-  const pythonTaskKey = ({ taskId }: CallBatch, index: number): TaskKey =>
-    taskKey(`${prefix}-python-${taskId}-${index}`);
+  const pythonTaskKey = ({ taskId, attempt }: CallBatch, index: number): TaskKey =>
+    taskKey(`${prefix}-python-${taskId}-${idOf(index)}${attemptSuffix(attempt)}`);
   const calls = batches.flatMap((batch) => batch.indexes.map((index) => ({ batch, index })));
   const callArgs = calls.map(({ batch, index }) => [
     idOf(index),

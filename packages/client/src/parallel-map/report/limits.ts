@@ -28,6 +28,16 @@ export const messageLimits = Object.freeze({
   kindsInNews: 10,
   newsChars: 4_000,
   /**
+   * An update describes at most `tasksInNews` tasks, and `callsOfTask` calls of each. Formatting their inputs
+   * may take `describingMs` plus `describingShare` of the map's time. Tasks that failed or have a call of
+   * at least `slowCallMs` get twice as many places and twice as much time.
+   */
+  tasksInNews: 1_000,
+  callsOfTask: 10,
+  describingMs: 50,
+  describingShare: 0.005,
+  slowCallMs: 1_000,
+  /**
    * `barMs` is the progress bar's redraw interval, and `barColumnsMax` its maximum width. Without a
    * terminal, a progress line is printed every `lineMs` instead.
    */

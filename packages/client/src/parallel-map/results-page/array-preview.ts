@@ -3,15 +3,15 @@ import type { ArrayPreview } from "@acme/protocol/dashboard";
 import type { NumericArray } from "@acme/runs";
 import { reportLimits } from "./limits.js";
 
-/** Creates the preview of an array. For more than two dimensions, only the first slice is shown. */
-export function createArrayPreview(
-  call: number,
-  { name, shape, data }: NumericArray,
-): ArrayPreview {
-  const [width = 1, height] = shape.filter((size) => size > 1).reverse();
-  const reduced =
-    height === undefined ? downsampleCurve(data) : downsampleImage(data, height, width);
-  return { call, name, shape, ...reduced };
+export function createArrayPreview(call: number, array: NumericArray): ArrayPreview {
+  const { name, shape, data } = array;
+  const sizes = shape.filter((size) => size > 1);
+  return {
+    call,
+    name,
+    shape,
+    ...(sizes.length < 2 ? downsampleCurve(data) : imagePreview(array, sizes)),
+  };
 }
 
 /** Rounds to six digits, which is enough for a plot and keeps the file small. */
@@ -41,25 +41,93 @@ function downsampleCurve(data: Float64Array): Pick<ArrayPreview, "indexes" | "va
   return { indexes, values: indexes.map((at) => roundForPlot(data[at] as number)) };
 }
 
-/** Each pixel is the mean of the finite values of its block. */
-function downsampleImage(data: Float64Array, height: number, width: number) {
+/** Where the pixels of an array's first picture are in its data. */
+interface Picture {
+  readonly height: number;
+  readonly width: number;
+  readonly channels: number;
+  readonly isChannelFirst: boolean;
+}
+
+/** The channels of RGBA. A longer axis is a side of the picture, or counts pictures. */
+const maxChannels = 4;
+
+/** Reads the last axes like matplotlib's `imshow`. Channels come first only if the values are colours too. */
+function findPicture({ data, dtype }: NumericArray, sizes: readonly number[]): Picture {
+  const [last = 1, middle = 1, first = 1] = sizes.toReversed();
+  const hasColours = () => colourRange(data.subarray(0, first * middle * last), dtype).isUsual;
+  const isColourAxis = (size: number) => size === 3 || size === maxChannels;
+  const isShortAxis = last <= maxChannels && Math.min(first, middle) > maxChannels;
+  if (isShortAxis || (first > 1 && isColourAxis(last) && hasColours()))
+    return { height: first, width: middle, channels: last, isChannelFirst: false };
+  const isChannelFirst =
+    isColourAxis(first) && Math.min(middle, last) > maxChannels && hasColours();
+  return { height: middle, width: last, channels: isChannelFirst ? first : 1, isChannelFirst };
+}
+
+/** Returns the values of black and of full brightness. The usual ones are 0 and 1, or 255 for integers. */
+function colourRange(values: Float64Array, dtype: NumericArray["dtype"]) {
+  let [low, high, areWhole] = [0, 1, true];
+  for (const value of values) {
+    if (!Number.isFinite(value)) continue;
+    low = Math.min(low, value);
+    high = Math.max(high, value);
+    areWhole &&= Number.isInteger(value);
+  }
+  const areBytes = dtype === "uint8" || (areWhole && low === 0 && high > 1 && high <= 255);
+  return { low, high: areBytes ? 255 : high, isUsual: areBytes || (low === 0 && high === 1) };
+}
+
+function imagePreview(
+  array: NumericArray,
+  sizes: readonly number[],
+): Pick<ArrayPreview, "image" | "values"> {
+  const picture = findPicture(array, sizes);
+  const { height, width, channels, isChannelFirst } = picture;
+  const data = array.data.subarray(0, height * width * channels);
+  const layout = {
+    width: Math.min(width, reportLimits.imagePixels),
+    height: Math.min(height, reportLimits.imagePixels),
+    aspect: width / height,
+  };
+  const notes = data.length < array.data.length ? ["its first slice"] : [];
+  if (channels < 3) {
+    if (channels > 1) notes.push("its first channel");
+    return { image: { ...layout, notes }, values: blockMeans(data, picture, 0).map(roundForPlot) };
+  }
+  const { low, high, isUsual } = colourRange(data, array.dtype);
+  notes.push(`as ${"RGBA".slice(0, channels)}${isChannelFirst ? " with channels first" : ""}`);
+  if (!isUsual) notes.push("scaled to its own range");
+  const bytes = new Uint8ClampedArray(maxChannels * layout.width * layout.height).fill(255);
+  const blankPixels: number[] = [];
+  for (let channel = 0; channel < channels; channel++) {
+    for (const [pixel, mean] of blockMeans(data, picture, channel).entries()) {
+      bytes[maxChannels * pixel + channel] = (255 * (mean - low)) / (high - low);
+      if (Number.isNaN(mean)) blankPixels.push(pixel);
+    }
+  }
+  for (const pixel of blankPixels) bytes[maxChannels * pixel + 3] = 0;
+  return { image: { ...layout, notes, rgba: Buffer.from(bytes).toString("base64") }, values: [] };
+}
+
+/** Reduces one channel. Each pixel is the mean of the finite values of its block, or NaN if it has none. */
+function blockMeans(data: Float64Array, picture: Picture, channel: number): number[] {
+  const { height, width, channels, isChannelFirst } = picture;
+  const [offset, stride] = isChannelFirst ? [channel * height * width, 1] : [channel, channels];
   const rowEdges = binEdges(height, reportLimits.imagePixels);
   const columnEdges = binEdges(width, reportLimits.imagePixels);
-  const values = rowEdges.slice(1).flatMap((bottom, y) =>
+  return rowEdges.slice(1).flatMap((bottom, y) =>
     columnEdges.slice(1).map((right, x) => {
       let [sum, count] = [0, 0];
       for (let row = rowEdges[y] as number; row < bottom; row++) {
-        for (const value of data.subarray(
-          row * width + (columnEdges[x] as number),
-          row * width + right,
-        )) {
+        for (let column = columnEdges[x] as number; column < right; column++) {
+          const value = data[offset + stride * (row * width + column)] as number;
           if (!Number.isFinite(value)) continue;
           sum += value;
           count += 1;
         }
       }
-      return roundForPlot(sum / count);
+      return sum / count;
     }),
   );
-  return { width: columnEdges.length - 1, values };
 }

@@ -51,6 +51,7 @@ export async function readPreviews(state: RunState, positions: readonly number[]
   const previews: ArrayPreview[] = [];
   const usedBytes = { read: 0, written: 0 };
   const axes = new SharedAxes();
+  const omittedArrays: Record<number, number> = {};
   let shownCount = 0;
   for (const call of await state.callsAt(positions.slice(0, previewCalls))) {
     const { bytes = Number.POSITIVE_INFINITY, apart = [] } = call.result?.written ?? {};
@@ -66,11 +67,13 @@ export async function readPreviews(state: RunState, positions: readonly number[]
     usedBytes.written += jsonBytes(callPreviews);
     if (usedBytes.written > previewsBytes) break;
     previews.push(...callPreviews);
+    omittedArrays[call.id] = arrays.length - callPreviews.length;
     shownCount += 1;
     if (usedBytes.read > resultsBytes) break;
   }
   return {
     previews: axes.finish(previews),
+    omittedArrays,
     shown: shownCount,
     isCut: shownCount < positions.length && (previews.length > 0 || shownCount === 0),
   };

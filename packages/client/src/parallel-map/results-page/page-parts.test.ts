@@ -112,7 +112,7 @@ test("a curve keeps its spikes, and an image is the means of its blocks", () => 
   expect(values.length).toBeLessThanOrEqual(reportLimits.curvePoints);
   const rows = Float64Array.from({ length: 3 * 2 * 128 }, (_, at) => at);
   const image = createArrayPreview(0, { name: "b", shape: [3, 2, 128], data: rows });
-  expect([image.width, image.values.length, image.values[0], image.values[64]]).toEqual([
+  expect([image.image?.width, image.values.length, image.values[0], image.values[64]]).toEqual([
     64, 128, 0.5, 128.5,
   ]);
 });

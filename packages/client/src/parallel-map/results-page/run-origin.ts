@@ -15,6 +15,7 @@ import {
 import { shellQuote, shortenEnd } from "@acme/runtime/text";
 import { definedOnly, orElse } from "@acme/runtime/values";
 import { taskResources } from "../options/cluster-options.js";
+import { ignoredOptionNames } from "../options/cluster-origins.js";
 import { earlierOptions } from "../options/earlier-options.js";
 import { storedRequests } from "../rerun/stored-requests.js";
 import { reportLimits } from "./limits.js";
@@ -80,7 +81,7 @@ export function commandLine([node = "", script = "", ...args]: readonly string[]
 }
 
 /**
- * Returns the time and memory that the latest session requested.
+ * Returns the time and memory that the latest session requested, unless it ignored them.
  *
  * @param rows - the positions of the calls in the report
  */
@@ -92,7 +93,13 @@ export async function readRequestedLimits(
   const requests = orElse(() => storedRequests(storedRun), undefined);
   const valuesForRows = (values: readonly number[] | undefined, unit = 1) =>
     values && rows.map((row) => (values[row] ?? 0) / unit);
-  const { timeLimitMs, memPerWorker, walltime } = options;
+  const { cluster } = ((await sessionsIn(storedRun.paths.provenance)).at(-1) ?? {}) as {
+    cluster?: string;
+  };
+  const ignored = ignoredOptionNames(cluster, options.allocation === true);
+  const { timeLimitMs } = options;
+  const walltime = ignored.includes("walltime") ? undefined : options.walltime;
+  const memPerWorker = ignored.includes("memPerWorker") ? undefined : options.memPerWorker;
   const firstRequested = (
     ...candidates: [string, RequestedLimit["amount"] | undefined][]
   ): RequestedLimit | undefined =>

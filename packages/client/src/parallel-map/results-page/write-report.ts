@@ -166,6 +166,7 @@ async function buildResultsPage(
     repetitions: repetitionsFit ? repetitions : undefined,
     outputs: await readOutputs(state, logRows),
     previews: arrays.previews,
+    omittedArrays: arrays.omittedArrays,
     failures: describeCauses(table, causes),
     requests: await readRequestedLimits(storedRun, rows),
     origin: await readRunOrigin(storedRun),

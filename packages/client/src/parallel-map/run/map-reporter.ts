@@ -1,13 +1,17 @@
 // Sends a map's status to the cluster's dashboard every second and at the end: its progress, its failures,
-// and the inputs of the longest-running calls.
+// and the calls behind its tasks.
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
-import type { FailedCall, MapStatus } from "@acme/protocol/dashboard";
+import { mapTasksTopic } from "@acme/protocol";
+import type { FailedCall, KindCount, MapStatus } from "@acme/protocol/dashboard";
 import type { RunPaths } from "@acme/runs";
 import { shortenMiddle } from "@acme/runtime/text";
+import { commandSpec } from "../../command/command.js";
+import { getPythonInfo } from "../../python/python-function.js";
 import type { Session } from "../../shell/session.js";
 import type { CallDispatcher } from "../dispatch/call-dispatcher.js";
 import type { MapFailure } from "../errors/map-errors.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import { reportCommand } from "../report/advice.js";
 import { stackText } from "../report/failure-text.js";
 import { messageLimits } from "../report/limits.js";
@@ -17,8 +21,9 @@ import { shownArgumentsText } from "../report/shown-arguments.js";
 /** The sources of the reported status. */
 interface ReportedRun {
   readonly name: string;
+  readonly hasProfile: boolean;
   readonly report: MapReportBuilder;
-  readonly calls: Pick<CallDispatcher, "mapId" | "argumentsOf">;
+  readonly calls: Pick<CallDispatcher, "mapId" | "inputsOf" | "descriptions">;
   /** The run folder, or undefined if results are not stored in files. */
   readonly folder:
     | {
@@ -28,6 +33,10 @@ interface ReportedRun {
       }
     | undefined;
 }
+
+/** Whether workers can sample the calls. Without an interpreter, Python calls run on Dask's workers, which can. */
+export const isProfiled = ({ fn, options }: MapDefinition): boolean =>
+  getPythonInfo(fn) === undefined ? commandSpec(fn) === undefined : options.python === undefined;
 
 export class MapReporter {
   readonly #id = randomUUID();
@@ -75,10 +84,17 @@ export class MapReporter {
   async #report(): Promise<void> {
     try {
       const longest = await this.#longestCalls();
+      const { mapId: map = null, descriptions } = this.#run.calls;
+      const tasks = descriptions?.take() ?? [];
+      // Not awaited, so that the end of a short map takes no further round trip.
+      if (tasks.length > 0)
+        this.#callScheduler({ op: "log_event", topic: mapTasksTopic, msg: { map, tasks } }).catch(
+          () => {},
+        );
       do {
         const failures = this.#pendingFailures.slice(0, messageLimits.failuresInNews);
         const status = mapStatus(this.#id, this.#startedMs, this.#run);
-        const msg = { ...status, reportCommand: this.#reportCommand, failures, longest };
+        const msg = { ...status, map, reportCommand: this.#reportCommand, failures, longest };
         await this.#callScheduler({ op: "log_event", topic: "acme-map", msg });
         this.#pendingFailures.splice(0, failures.length);
       } while (this.#pendingFailures.length >= (this.#hasEnded ? 1 : messageLimits.failuresInNews));
@@ -99,8 +115,8 @@ export class MapReporter {
     // Schedulers of earlier releases do not support this request.
     const indexes = await this.#callScheduler({ op: "longest_calls", map }).catch(() => []);
     return (indexes as number[]).flatMap((index) => {
-      const args = calls.argumentsOf(index);
-      return args === undefined ? [] : [{ map, index, inputs: shownArgumentsText(args) }];
+      const inputs = calls.inputsOf(index);
+      return inputs === undefined ? [] : [{ map, index, inputs }];
     });
   }
 
@@ -109,8 +125,13 @@ export class MapReporter {
   }
 }
 
-function mapStatus(id: string, startedMs: number, run: ReportedRun): Omit<MapStatus, "failures"> {
-  const { name, report, folder } = run;
+/** The scheduler adds the times of the kinds of failure. */
+type ReportedStatus = Omit<MapStatus, "failures" | "kinds"> & {
+  readonly kinds: readonly Pick<KindCount, "kind" | "count">[];
+};
+
+function mapStatus(id: string, startedMs: number, run: ReportedRun): ReportedStatus {
+  const { name, hasProfile, report, calls, folder } = run;
   const { total, done, failed, errorKinds, elapsedMs } = report;
   const state = toDashboardState(report);
   return {
@@ -120,6 +141,9 @@ function mapStatus(id: string, startedMs: number, run: ReportedRun): Omit<MapSta
     calls: Number.isFinite(total) ? total : null,
     done,
     failed,
+    reused: report.resumed,
+    callMs: calls.descriptions?.callMs ?? null,
+    hasProfile,
     startedMs,
     endedMs: state === "running" ? null : startedMs + elapsedMs,
     folder: folder?.paths.folder ?? null,
@@ -142,6 +166,8 @@ function toFailedCall(failure: MapFailure, paths: RunPaths | undefined): FailedC
   const index = failure.taskId ?? failure.index;
   return {
     index,
+    atMs: Date.now(),
+    attempt: failure.attempts,
     error: `${error.name}: ${error.message}`.slice(0, messageLimits.newsChars),
     traceback: shortenMiddle(stackText(error), messageLimits.newsChars),
     inputs: shownArgumentsText(failure),

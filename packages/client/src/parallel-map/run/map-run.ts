@@ -24,6 +24,7 @@ import { wrapDiskFullError } from "../errors/disk-full.js";
 import { ClosedRunError } from "../errors/map-errors.js";
 import { callArguments } from "../inputs/inputs.js";
 import { clusterNotes } from "../options/cluster-options.js";
+import { existingOrigins } from "../options/cluster-origins.js";
 import {
   type CallResult,
   type MapDefinition,
@@ -51,7 +52,7 @@ import { RunSession } from "../session/run-session.js";
 import { hashLocally } from "../session/session-files.js";
 import { hashOnCluster } from "./hash-on-cluster.js";
 import { handleInterrupts } from "./interrupts.js";
-import { MapReporter } from "./map-reporter.js";
+import { isProfiled, MapReporter } from "./map-reporter.js";
 import { OutcomeQueue } from "./outcome-queue.js";
 import {
   type DeferredError,
@@ -288,7 +289,8 @@ export class MapRun<R, O extends Output = "files">
       if (this.#growth && !(await this.#growth.needsWorkers(this.#session, stop)))
         return await this.#deliverStored(calls).then(() => stop.throwIfAborted());
       if (pythonError !== undefined) throw pythonError.error;
-      if (isHere) await this.#runCalls(calls, { origin: "this process", scheduler: "" }, stop);
+      if (isHere)
+        await this.#runCalls(calls, { origin: existingOrigins.here, scheduler: "" }, stop);
       else await this.#runOnCluster(calls, stop);
     } catch (error) {
       if (this.#report.status === "waiting") this.#report.end("failed");
@@ -417,7 +419,8 @@ export class MapRun<R, O extends Output = "files">
     const stopOrLost = session === undefined ? stop : AbortSignal.any([stop, session.lost]);
     this.#report.begin();
     await session?.begin(location, client);
-    const run = { name: this.#name, report: this.#report, calls, folder: session };
+    const hasProfile = isProfiled(this.#definition);
+    const run = { name: this.#name, hasProfile, report: this.#report, calls, folder: session };
     const reporter = client && new MapReporter(client.session, run);
     let end: MapEnd | undefined;
     let closeError: DeferredError;

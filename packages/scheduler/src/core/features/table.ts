@@ -1,7 +1,7 @@
 // Connects the "features" (locks, shuffles, dashboard records and so on) to the "engine" (basic task
 // scheduling), by listing the handlers of each hook, event and request in call order. To add a feature,
 // write its file, list its functions here, and add its fields to SchedulerState.
-import { type ExtensionRequest, taskKey } from "@acme/protocol";
+import { type ExtensionRequest, mapTasksTopic, taskKey } from "@acme/protocol";
 import type { ClientState } from "../engine/model.js";
 import { addKeys } from "../engine/replicas.js";
 import { recordRunningJobs } from "../engine/reserved-tasks.js";
@@ -226,7 +226,8 @@ const features: Features = {
   clientMessage: (turn: Turn, client, message) =>
     clientMessageHandlers[message.op](turn, client, message as never),
   logEvent(turn: Turn, topics, event) {
-    logEvent(turn, topics, event);
+    // These reports are large, and would push the events of users out of the store.
+    if (topics !== mapTasksTopic) logEvent(turn, topics, event);
     recordActivity(turn, topics, event);
   },
   isAwaited: recordIfScattering,

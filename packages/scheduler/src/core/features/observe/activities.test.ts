@@ -25,6 +25,8 @@ const wire = (value: unknown): unknown => {
 
 const failure = {
   index: 3,
+  atMs: 7,
+  attempt: 1,
   error: "no",
   traceback: "at f",
   inputs: "[3]",
@@ -39,13 +41,16 @@ const map = {
   calls: 10,
   done: 4,
   failed: 1,
+  reused: 2,
+  callMs: 30,
+  hasProfile: false,
   startedMs: 5,
   endedMs: null,
   folder: "/data/<b>",
   container: null,
   reportCommand: "acme results out --report",
   failures: [failure],
-  kinds: [{ kind: "n", count: 1 }],
+  kinds: [{ kind: "n", count: 1, firstMs: 1_000, lastMs: 1_000 }],
 };
 
 it("keeps the latest status of each map and each cluster's jobs", () => {
@@ -73,7 +78,7 @@ it("counts a map's calls once, however often they are reported", () => {
     recordActivity(turn, "acme-map", wire(fields));
   }
   const { totals, maps } = status(state);
-  expect(totals).toEqual({ done: 8, failed: 2, skipped: 0, open: 0 });
+  expect(totals).toEqual({ done: 8, failed: 2, skipped: 0, reused: 2, open: 0 });
   expect(maps[0]?.failures.map(({ index }) => index)).toEqual([3, 5]);
 });
 

@@ -1,16 +1,25 @@
 // Keeps the latest status of maps and batch jobs for the dashboard. Clients report them as events under the
-// topics "acme-map" and "acme-jobs". Any peer can log to these, so each field is validated and malformed
-// events are ignored.
-import { keySplit, plainNumber, taskKey } from "@acme/protocol";
-import type { FailedCall, JobStatus, MapStatus } from "@acme/protocol/dashboard";
+// topics "acme-map", "acme-map-tasks" and "acme-jobs". Any peer can log to these, so each field is validated
+// and malformed events are ignored.
+import { keySplit, mapTasksTopic, plainNumber, taskKey } from "@acme/protocol";
+import type {
+  FailedCall,
+  JobStatus,
+  KindCount,
+  MapStatus,
+  TaskCall,
+} from "@acme/protocol/dashboard";
 import type { WorkerState } from "../../engine/model.js";
 import type { TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import { truncateMiddle } from "./failures.js";
+import { MapTasks } from "./map-tasks.js";
 import { countEnded, type Outcomes } from "./outcomes.js";
 
 interface TrackedMap {
   readonly status: MapStatus;
+  /** The map's id in task keys. Null until it sends tasks. */
+  readonly keyId: string | null;
   readonly lastReportMs: number;
   /** The reported failures, by call number. */
   readonly failures: Map<number, FailedCall>;
@@ -21,6 +30,7 @@ interface TrackedMap {
 export class Activities {
   /** Maps by id, least recently updated first. */
   maps: Map<string, TrackedMap> = new Map();
+  readonly mapTasks: MapTasks = new MapTasks();
   /** Jobs by cluster name. */
   jobs: Map<string, readonly JobStatus[]> = new Map();
 }
@@ -38,6 +48,7 @@ export function recordActivity(
   const hasTopic = (topic: string) =>
     typeof topics === "string" ? topics === topic : topics.includes(topic);
   if (hasTopic("acme-map") && message instanceof Map) recordMap(turn, message);
+  else if (hasTopic(mapTasksTopic) && message instanceof Map) recordMapTasks(turn, message);
   else if (hasTopic("acme-jobs") && message instanceof Map) {
     const cluster = readText(message, "cluster");
     const reportedJobs = message.get("jobs");
@@ -63,10 +74,13 @@ function recordMap({ state, nowMs }: Turn, fields: Fields): void {
     failed,
   );
   outcomes.failedCalls += failed;
+  outcomes.reused += reported.reused - (previous?.status.reused ?? 0);
+  const counts = outcomes.functions.get(mapTaskPrefix(reported));
+  if (counts) counts.map = { callMs: reported.callMs, hasProfile: reported.hasProfile };
   const { activityFailures, activityMaps, maxFailedCalls, maxFailures, longRuns } = coreLimits;
   const failures = previous?.failures ?? new Map<number, FailedCall>();
-  for (const call of readList(fields, "failures", maxFailedCalls - failures.size).map(
-    parseFailedCall,
+  for (const call of readList(fields, "failures", maxFailedCalls - failures.size).map((one) =>
+    parseFailedCall(one, nowMs),
   )) {
     const keepsDetails = failures.size < maxFailures;
     failures.set(call.index, keepsDetails ? call : { ...call, traceback: "", output: "" });
@@ -79,8 +93,12 @@ function recordMap({ state, nowMs }: Turn, fields: Fields): void {
       inputs: readText(one, "inputs"),
     };
   });
+  const kinds = readList(fields, "kinds", activityFailures).flatMap((one) =>
+    parseFailureKind(one, previous?.status.kinds ?? [], nowMs),
+  );
   const tracked = {
-    status: { ...reported, failures: firstFailures },
+    status: { ...reported, failures: firstFailures, kinds },
+    keyId: readText(fields, "map"),
     lastReportMs: nowMs,
     failures,
     longest,
@@ -90,6 +108,19 @@ function recordMap({ state, nowMs }: Turn, fields: Fields): void {
   for (const map of [...activities.maps.values()].reverse()) {
     if (map.failures.size > remaining) map.failures.clear();
     remaining -= map.failures.size;
+  }
+}
+
+function recordMapTasks({ state }: Turn, fields: Fields): void {
+  const map = readText(fields, "map");
+  if (map === null) return;
+  for (const task of readList(fields, "tasks", coreLimits.reportedTasks)) {
+    state.activities.mapTasks.add(map, {
+      first: readNumber(task, "first") ?? 0,
+      attempt: readNumber(task, "attempt") ?? 1,
+      worker: readText(task, "worker"),
+      calls: readList(task, "calls", coreLimits.reportedCalls).map(parseTaskCall),
+    });
   }
 }
 
@@ -113,12 +144,15 @@ export function countRemainingCalls({ maps }: Activities, nowMs: number): Map<st
 
 /** Returns a call's inputs as text, or null if its client has not reported them. */
 export function inputsOfCall(
-  { maps }: Activities,
+  { maps, mapTasks }: Activities,
   map: string | undefined,
   index: number | null,
 ): string | null {
+  if (map === undefined || index === null) return null;
+  const sent = mapTasks.get(map, { first: index, attempt: 1 })?.calls ?? [];
   const reported = [...maps.values()].flatMap(({ longest }) => longest);
-  return reported.find((call) => call.map === map && call.index === index)?.inputs ?? null;
+  const calls = [...sent, ...reported.filter((call) => call.map === map)];
+  return calls.find((call) => call.index === index)?.inputs ?? null;
 }
 
 function keepLatest<T>(entries: Map<string, T>, id: string, entry: T, maxCount: number): void {
@@ -134,7 +168,7 @@ const states: readonly unknown[] = [
   "cancelled",
 ] satisfies readonly MapStatus["state"][];
 
-function parseMapStatus(fields: Fields): Omit<MapStatus, "failures"> | null {
+function parseMapStatus(fields: Fields): Omit<MapStatus, "failures" | "kinds"> | null {
   const id = readText(fields, "id");
   const state = fields.get("state");
   const startedMs = readNumber(fields, "startedMs");
@@ -146,17 +180,28 @@ function parseMapStatus(fields: Fields): Omit<MapStatus, "failures"> | null {
     calls: readNumber(fields, "calls"),
     done: readNumber(fields, "done") ?? 0,
     failed: readNumber(fields, "failed") ?? 0,
+    reused: readNumber(fields, "reused") ?? 0,
+    callMs: readNumber(fields, "callMs"),
+    hasProfile: fields.get("hasProfile") !== false,
     startedMs,
     endedMs: readNumber(fields, "endedMs"),
     folder: readText(fields, "folder"),
     container: readText(fields, "container"),
     reportCommand: readText(fields, "reportCommand", coreLimits.failureTraceback),
-    kinds: readList(fields, "kinds", coreLimits.activityFailures).flatMap(parseFailureKind),
   };
 }
 
-const parseFailedCall = (fields: Fields): FailedCall => ({
+const parseTaskCall = (fields: Fields): TaskCall => ({
   index: readNumber(fields, "index") ?? 0,
+  inputs: readText(fields, "inputs") ?? "",
+  durationMs: readNumber(fields, "durationMs"),
+  traceback: readText(fields, "traceback", coreLimits.failureTraceback),
+});
+
+const parseFailedCall = (fields: Fields, nowMs: number): FailedCall => ({
+  index: readNumber(fields, "index") ?? 0,
+  atMs: readNumber(fields, "atMs") ?? nowMs,
+  attempt: readNumber(fields, "attempt") ?? 1,
   error: readText(fields, "error") ?? "",
   traceback: readText(fields, "traceback", coreLimits.failureTraceback) ?? "",
   inputs: readText(fields, "inputs") ?? "",
@@ -165,9 +210,17 @@ const parseFailedCall = (fields: Fields): FailedCall => ({
   log: readText(fields, "log"),
 });
 
-function parseFailureKind(fields: Fields): MapStatus["kinds"] {
+function parseFailureKind(
+  fields: Fields,
+  earlier: readonly KindCount[],
+  nowMs: number,
+): KindCount[] {
   const kind = readText(fields, "kind");
-  return kind === null ? [] : [{ kind, count: readNumber(fields, "count") ?? 0 }];
+  if (kind === null) return [];
+  const count = readNumber(fields, "count") ?? 0;
+  const known = earlier.find((one) => one.kind === kind);
+  if (known?.count === count) return [known];
+  return [{ kind, count, firstMs: known?.firstMs ?? nowMs, lastMs: nowMs }];
 }
 
 /** Reads up to `maxCount` entries of a list field, skipping entries that are not maps. */

@@ -18,12 +18,12 @@ import { coreLimits } from "../../limits.js";
 import { hasCapacity } from "../../policy/window.js";
 import { pythonStr } from "../waiting.js";
 import { readNumber } from "./activities.js";
+import { mapTaskDetails } from "./call-details.js";
 import { explain, holderAddresses } from "./explain.js";
-import type { FailureRecord } from "./failures.js";
 import type { Histories } from "./history.js";
 import { workerStatus } from "./status.js";
 
-type State = EngineState & { readonly failures: FailureRecord; readonly histories: Histories };
+type State = Parameters<typeof mapTaskDetails>[0] & { readonly histories: Histories };
 
 /** Parses a key as the dashboard displays it: a string, or a tuple in Python syntax. */
 export function parseDisplayedKey(state: EngineState, text: string): TaskKey {
@@ -37,6 +37,8 @@ export function parseDisplayedKey(state: EngineState, text: string): TaskKey {
 }
 
 export function taskDetails(state: State, key: TaskKey): TaskDetails {
+  const ofMap = mapTaskDetails(state, key);
+  if (ofMap !== undefined) return ofMap;
   const task = state.tasks.get(key);
   const name = pythonStr(key);
   const failure = state.failures.latest.findLast((one) => one.key === name) ?? null;

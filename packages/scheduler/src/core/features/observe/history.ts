@@ -7,6 +7,7 @@ import type { EngineState } from "../../engine/state.js";
 import type { TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import { readNumber, residentBytes } from "./activities.js";
+import type { Outcomes } from "./outcomes.js";
 
 /** A time series with one column per metric. */
 export class Samples<Name extends string> {
@@ -82,14 +83,14 @@ export class Histories {
   /** Null until the first heartbeat. */
   cluster: Samples<(typeof clusterMetricNames)[number]> | null = null;
   workers: Map<WorkerState, Samples<(typeof workerMetricNames)[number]>> = new Map();
-  /** The count of ended tasks and the scheduler's busy time, as of the last sample. */
+  /** The count of ended tasks and calls, and the scheduler's busy time, as of the last sample. */
   ended = 0;
   busyMs = 0;
   /** The scheduler's busy time, from the latest `measured` event. */
   measuredBusyMs = 0;
 }
 
-type Turn = TurnWith<{ histories: Histories }>;
+type Turn = TurnWith<{ histories: Histories; outcomes: Outcomes }>;
 
 /** Takes any samples that are due when a heartbeat arrives. */
 export function takeDueSamples(turn: Turn, worker: WorkerState): void {
@@ -105,8 +106,8 @@ export function takeDueSamples(turn: Turn, worker: WorkerState): void {
 }
 
 function sampleCluster({ state, nowMs }: Turn, samples: NonNullable<Histories["cluster"]>): void {
-  const { histories, counters, totalThreads: threads } = state;
-  const endedCount = counters.finished + counters.erred;
+  const { histories, outcomes, totalThreads: threads } = state;
+  const endedCount = outcomes.done + outcomes.failed - outcomes.reused;
   const sinceMs = Math.max(samples.lastMs, state.settings.startedMs);
   const elapsedMs = Math.max(1, nowMs - sinceMs);
   const sum = { busyThreads: 0, memoryBytes: 0, cpuPercent: 0, spilledBytes: 0 };

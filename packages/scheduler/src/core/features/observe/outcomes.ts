@@ -1,6 +1,7 @@
 // Counts finished and failed work as users submitted it, so that all views agree. Ordinary tasks count
 // individually. For maps, the reported calls count instead of the tasks.
 import { isInternalKey, mapOfKey } from "@acme/protocol";
+import type { FunctionOutcome } from "@acme/protocol/dashboard";
 import type { Task, TaskStateName } from "../../engine/model.js";
 import type { TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
@@ -8,6 +9,7 @@ import { coreLimits } from "../../limits.js";
 export interface Counts {
   done: number;
   failed: number;
+  map?: FunctionOutcome["map"];
 }
 
 export class Outcomes implements Counts {
@@ -17,6 +19,8 @@ export class Outcomes implements Counts {
   skipped = 0;
   /** The number of failed map calls. */
   failedCalls = 0;
+  /** The number of done calls whose results an earlier session made. */
+  reused = 0;
   /** Counts by function. The oldest entry is evicted first. */
   readonly functions: Map<string, Counts> = new Map();
 }

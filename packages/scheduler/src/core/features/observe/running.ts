@@ -1,6 +1,6 @@
 // Reports the longest-running tasks and calls, and estimates the remaining time, from the latest
 // heartbeats.
-import { callOfKey, mapOfKey } from "@acme/protocol";
+import { callsOfKey, mapOfKey } from "@acme/protocol";
 import type { LongRun } from "@acme/protocol/dashboard";
 import { stateCode, type Task, type TaskPrefix } from "../../engine/model.js";
 import type { EngineState } from "../../engine/state.js";
@@ -44,7 +44,8 @@ export function longestRuns(state: State): LongRun[] {
   return longRuns.slice(0, coreLimits.longRuns).map((run) => {
     const { key, group } = run.task;
     const { name, durationUs } = group.prefix;
-    const call = run.call ?? callOfKey(key) ?? null;
+    const calls = callsOfKey(key);
+    const call = run.call ?? (calls?.count === 1 ? calls.first : null);
     return {
       key: truncateMiddle(pythonStr(key), coreLimits.failureText),
       function: name.slice(0, coreLimits.statusText),

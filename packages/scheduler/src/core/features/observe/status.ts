@@ -116,7 +116,7 @@ export function status(state: State): Status {
 
 /** Summarizes functions, ordered by unfinished tasks and then by total tasks. */
 function summarizeFunctions(state: State): Pick<Status, "functions" | "functionCount" | "totals"> {
-  const { done, failed, skipped, functions } = state.outcomes;
+  const { done, failed, skipped, reused, functions } = state.outcomes;
   const calls = countRemainingCalls(state.activities, state.nowMs);
   const unfinishedCount = (prefix: TaskPrefix) =>
     Math.max(countUnfinished(prefix), calls.get(prefix.name) ?? 0);
@@ -132,19 +132,22 @@ function summarizeFunctions(state: State): Pick<Status, "functions" | "functionC
       done,
       failed,
       skipped,
+      reused,
       open: livePrefixes.reduce((sum, prefix) => sum + unfinishedCount(prefix), 0),
     },
     functionCount: livePrefixes.length,
     functions: livePrefixes.slice(0, coreLimits.statusFunctions).map((prefix) => {
       const mapCounts = calls.has(prefix.name) ? functions.get(prefix.name) : undefined;
       const open = unfinishedCount(prefix);
+      const taskMs = prefix.durationUs < 0 ? null : prefix.durationUs / 1000;
       return {
         name: prefix.name.slice(0, coreLimits.statusText),
         states: countsByStateName(prefix.states),
         made: mapCounts === undefined ? prefix.created : mapCounts.done + mapCounts.failed + open,
         failed: (mapCounts ?? prefix).failed,
         open,
-        durationMs: prefix.durationUs < 0 ? null : prefix.durationUs / 1000,
+        // One task of a map may run many calls.
+        durationMs: mapCounts?.map?.callMs ?? taskMs,
       };
     }),
   };

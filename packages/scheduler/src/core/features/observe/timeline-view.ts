@@ -136,21 +136,36 @@ function summarizeTimeSpent({
   });
 }
 
-/** Identifies a bar that the user has selected in the task stream. */
+/**
+ * Identifies a bar that the user has selected in the task stream. A growing or running bar is named by a time
+ * within it, since its lane may have newer bars than the page knows.
+ */
 export type BarQuery = { readonly epoch: number } & (
   | { readonly part: number; readonly bar: number }
-  | { readonly growing: number }
-  | { readonly running: number }
+  | { readonly lane: number; readonly atMs: number }
 );
 
 /** Returns a bar's task key, or null if the bar is merged or the epoch has changed. */
 export function keyOfBar({ timeline }: State, query: BarQuery): TaskKey | null {
   if (query.epoch !== timeline.epoch) return null;
-  if ("growing" in query) return timeline.bars.growing[query.growing]?.key || null;
-  if ("part" in query) return timeline.bars.parts[query.part]?.keyAt(query.bar) || null;
-  for (const { running } of timeline.workers.values()) {
-    const runningTask = running.find(({ lane }) => lane === query.running);
-    if (runningTask !== undefined) return runningTask.task.key;
+  const { parts, growing } = timeline.bars;
+  if ("part" in query) return parts[query.part]?.keyAt(query.bar) || null;
+  const { lane, atMs } = query;
+  const latest = growing[lane];
+  if (latest !== undefined && atMs <= latest.stopMs)
+    return (atMs >= latest.startMs ? latest.key : keyInParts(parts, lane, atMs)) || null;
+  const running = [...timeline.workers.values()].flatMap((worker) => worker.running);
+  return running.find((one) => one.lane === lane && one.startMs <= atMs)?.task.key ?? null;
+}
+
+function keyInParts(parts: readonly BarPart[], lane: number, atMs: number): TaskKey | null {
+  for (const part of parts.toReversed()) {
+    const { columns } = part;
+    for (let at = part.length - 1; at >= 0; at--) {
+      const sinceStartMs = atMs - (columns.startMs[at] as number);
+      if (columns.lane[at] !== lane || sinceStartMs < 0) continue;
+      return sinceStartMs <= (columns.durationMs[at] as number) ? part.keyAt(at) : null;
+    }
   }
   return null;
 }

@@ -117,8 +117,10 @@ it("shows long runs one by one, and finds their tasks", () => {
     { lane: "1/0", function: "inc", kind: "compute", from: 101, to: 300, count: 1, failed: 0 },
   ]);
   expect(keyOfBar(stage.state, { epoch: 0, part: 0, bar: 1 })).toBe("inc-2");
-  expect(keyOfBar(stage.state, { epoch: 0, growing: 0 })).toBe("inc-3");
-  expect(keyOfBar(stage.state, { epoch: 1, growing: 0 })).toBeNull();
+  expect(keyOfBar(stage.state, { epoch: 0, lane: 0, atMs: 200 })).toBe("inc-3");
+  // A page may still take an earlier bar for the latest one.
+  expect(keyOfBar(stage.state, { epoch: 0, lane: 0, atMs: 80 })).toBe("inc-2");
+  expect(keyOfBar(stage.state, { epoch: 1, lane: 0, atMs: 200 })).toBeNull();
 });
 
 it("merges short runs of one function, and of others within the resolution", () => {
