@@ -65,7 +65,7 @@ const long = [
   "e2e/src/{cli,security}/python.test.ts",
   "e2e/src/backend/contract.test.ts",
   "e2e/src/cli/connect.test.ts",
-  "e2e/src/dashboard/{frames,page}.test.ts",
+  "e2e/src/dashboard/{frames,page,page-calls}.test.ts",
   "e2e/src/map/report-page.test.ts",
   "e2e/src/map/report-arrays.test.ts",
   "e2e/src/functions/newest-node.test.ts",

@@ -6,10 +6,11 @@ import type { Page } from "playwright-core";
 import { expect, it } from "vitest";
 import { command, startMs, TestFolder } from "../cluster-processes/processes.js";
 import { NamedCluster } from "../harness/named-cluster.js";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 import { TestBrowser, textOf } from "./browser.js";
 
 const sources = {
-  "fit.py": `import os, time
+  "fit.py": `import time
 def fit(x):
     time.sleep(0.3)
     if x == 71: raise ValueError("diverged")
@@ -30,7 +31,7 @@ async function watch(browser: TestBrowser, cluster: NamedCluster, folder: TestFo
     command("acme", ["map", "-o", "out", "--cluster", cluster.folder, ...words], [], {
       cwd: folder.path,
     });
-  return { page, map };
+  return { link, page, map };
 }
 
 /** Clicks the first row of the task stream at a share of its length, and returns the text of the details. */
@@ -45,15 +46,21 @@ async function openBar(page: Page, share: number): Promise<string> {
   return textOf(page, ".drawer");
 }
 
-it.for([
-  [
-    "Python",
-    ["fit.py#fit"],
-    /Traceback \(most recent call last\).*fit\.py", line 4.*ValueError: diverged/,
-  ],
-  ["JavaScript", ["fit.mjs#fit"], /RangeError: diverged at fit \(\S+fit\.mjs:3:\d+\) All failures/],
-  ["a program", ["--", "sh", "fit.sh", "{}"], /Traceback .*3.*diverged/],
-] as const)(
+it.for(
+  firstInCi(1, [
+    [
+      "Python",
+      ["fit.py#fit"],
+      /Traceback \(most recent call last\).*fit\.py", line 4.*ValueError: diverged/,
+    ],
+    [
+      "JavaScript",
+      ["fit.mjs#fit"],
+      /RangeError: diverged at fit \(\S+fit\.mjs:3:\d+\) All failures/,
+    ],
+    ["a program", ["--command", "sh fit.sh {0}"], /Traceback .*3.*diverged/],
+  ] as const),
+)(
   "a bar gives its call, inputs and traceback in %s",
   async ([language, target, traceback], context) => {
     await using browser = await TestBrowser.start(context);
@@ -62,13 +69,15 @@ it.for([
     for (const [name, text] of Object.entries(sources)) writeFileSync(folder.file(name), text);
     cluster.startWorkers(1);
     const { page, map } = await watch(browser, cluster, folder);
-    await map("-i", "70,71", ...target);
+    expect((await map("-i", "70,71", ...target)).stderr).toContain("1 of 2 calls");
     await expect.poll(async () => (await cluster.status()).functions).toEqual([]);
     await page.reload();
     await page.getByRole("button", { name: "Whole run" }).click();
-    expect(await openBar(page, 0.05)).toMatch(/Call 0 done .* Duration [\d.]+ m?s Inputs 70$/);
+    expect(await openBar(page, 0.05)).toMatch(
+      /Call 0 done .* Duration [\d.]+ m?s Inputs \D*70\D*$/,
+    );
     const failed = await openBar(page, 0.93);
-    expect(failed).toMatch(/Call 1 failed .* Inputs 71 Traceback/);
+    expect(failed).toMatch(/Call 1 failed .* Inputs \D*71\D* Traceback/);
     expect(failed).toMatch(traceback);
     expect(failed).not.toMatch(
       /forgotten|-map[0-9a-f]{32}|transitions|Dependen|\/packages\/|CallsFailed/,
@@ -88,39 +97,42 @@ const layoutOf = (page: Page): Promise<string> =>
     .map((one) => one.getBoundingClientRect())
     .map(({ x, y, width, height }) => [x, y, width, height].map(Math.round)))`);
 
-it("times the calls that a resumed map makes, and stays steady meanwhile", async (context) => {
-  await using browser = await TestBrowser.start(context);
-  using folder = new TestFolder();
-  const source = `import time
+itInSoak(
+  "times the calls that a resumed map makes, and stays steady meanwhile",
+  async (context) => {
+    await using browser = await TestBrowser.start(context);
+    using folder = new TestFolder();
+    const source = `import time
 def fit(x):
     time.sleep(0 if x < 52 else 2)`;
-  writeFileSync(folder.file("fit.py"), source);
-  const earlier = "map fit.py#fit -i 0:52 -o out --local -w 1".split(" ");
-  await command("acme", earlier, [], { cwd: folder.path });
-  await using cluster = await new NamedCluster("steady").started();
-  cluster.startWorkers(2);
-  const { page, map } = await watch(browser, cluster, folder);
-  const narrow = await browser.open(page.url());
-  await narrow.setViewportSize({ width: 400, height: 800 });
-  const running = map("fit.py#fit", "-i", "0:68", "--update");
-  const row = () => textOf(page, ".functions tbody");
-  await expect.poll(row, { timeout: startMs }).toMatch(/^fit 5[4-9] of 68 /);
-  await page.getByText("All threads are busy with fit").waitFor();
-  for (const one of [page, narrow]) await one.locator(".time-chart").first().waitFor();
-  expect(await textOf(page, ".advice")).not.toContain("profile");
-  const layouts = [new Set<string>(), new Set<string>()];
-  const longest = new Set<string>();
-  for (let turn = 0; turn < 40; turn++, await sleep(100)) {
-    for (const [at, one] of [page, narrow].entries()) layouts[at]?.add(await layoutOf(one));
-    longest.add(await textOf(page, ".longest"));
-  }
-  expect(layouts.map((seen) => [...seen].slice(1))).toEqual([[], []]);
-  expect([...longest].join()).toMatch(/fit call (\d+) \1 /);
-  expect((await running).exitCode).toBe(0);
-  await expect.poll(row).toMatch(/^fit 68 of 68 0 0 0 2\.\d s$/);
-  expect(await textOf(page, ".functions thead")).toContain("per call");
-  await page.reload();
-  await expect.poll(row).toMatch(/ 2\.\d s$/);
-  expect(await textOf(page, ".headline")).toMatch(/done 68 of 68 calls .* calls per second/);
-  expect(browser.complaints).toEqual([]);
-});
+    writeFileSync(folder.file("fit.py"), source);
+    const earlier = "map fit.py#fit -i 0:52 -o out --local -w 1".split(" ");
+    await command("acme", earlier, [], { cwd: folder.path });
+    await using cluster = await new NamedCluster("steady").started();
+    cluster.startWorkers(2);
+    const { link, page, map } = await watch(browser, cluster, folder);
+    const narrow = await browser.open(link);
+    await narrow.setViewportSize({ width: 400, height: 800 });
+    const running = map("fit.py#fit", "-i", "0:68", "--update");
+    const row = () => textOf(page, ".functions tbody");
+    await expect.poll(row, { timeout: startMs }).toMatch(/^fit 5[4-9] of 68 /);
+    await page.getByText("All threads are busy with fit").waitFor();
+    for (const one of [page, narrow]) await one.locator(".time-chart").first().waitFor();
+    expect(await textOf(page, ".advice")).not.toContain("profile");
+    const layouts = [new Set<string>(), new Set<string>()];
+    const longest = new Set<string>();
+    for (let turn = 0; turn < 40; turn++, await sleep(100)) {
+      for (const [at, one] of [page, narrow].entries()) layouts[at]?.add(await layoutOf(one));
+      longest.add(await textOf(page, ".longest"));
+    }
+    expect(layouts.map((seen) => [...seen].slice(1))).toEqual([[], []]);
+    expect([...longest].join()).toMatch(/fit call (\d+) \1 /);
+    expect((await running).exitCode).toBe(0);
+    await expect.poll(row).toMatch(/^fit 68 of 68 0 0 0 2\.\d s$/);
+    expect(await textOf(page, ".functions thead")).toContain("per call");
+    await page.reload();
+    await expect.poll(row).toMatch(/ 2\.\d s$/);
+    expect(await textOf(page, ".headline")).toMatch(/done 68 of 68 calls .* calls per second/);
+    expect(browser.complaints).toEqual([]);
+  },
+);

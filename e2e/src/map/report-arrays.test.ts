@@ -32,8 +32,11 @@ it("draws images in their colours and proportions, on a linear scale", async (co
   const { stdout } = await acme.run("results", "out", "--report");
   const page = await browser.open(pathToFileURL(stdout).href);
   const pixel = (group: number, x: number, y: number) =>
-    page.evaluate(`[...document.querySelectorAll(".images")[${group}].querySelector("canvas")
-      .getContext("2d").getImageData(${x}, ${y}, 1, 1).data]`);
+    page.evaluate(`(() => {
+      const copy = new OffscreenCanvas(64, 64).getContext("2d");
+      copy.drawImage(document.querySelectorAll(".images")[${group}].querySelector("canvas"), 0, 0);
+      return [...copy.getImageData(${x}, ${y}, 1, 1).data];
+    })()`);
   const aspect = async (group: number) => {
     const box = await page.locator(".images").nth(group).locator("canvas").first().boundingBox();
     return box!.width / box!.height;

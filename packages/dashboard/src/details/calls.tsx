@@ -60,7 +60,9 @@ function Call({ of: { inputs, durationMs, traceback, failure } }: { of: CallDeta
   return (
     <>
       <DetailList of={details} />
-      <TextSection title="Inputs" text={inputs} />
+      <div class="wrapped">
+        <TextSection title="Inputs" text={inputs} />
+      </div>
       <TextSection
         title="Traceback"
         text={failure?.traceback || traceback || (failure?.error ?? null)}

@@ -54,7 +54,7 @@ it("lists functions that have no tasks any more, most time first", () => {
     { function: 3, kind: "transfer", count: 9, ms: 100 },
   ] as const;
   expect(pastFunctions(status, { functions: ["a", "x", "y", "z"], spent })).toEqual([
-    { name: "y", done: 4, failed: 1, spentMs: 7 },
-    { name: "x", done: 2, failed: 0, spentMs: 3 },
+    { name: "y", done: 4, failed: 1, spentMs: 7, durationMs: 1.4 },
+    { name: "x", done: 2, failed: 0, spentMs: 3, durationMs: 1.5 },
   ]);
 });

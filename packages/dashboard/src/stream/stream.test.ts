@@ -68,7 +68,10 @@ it("keeps received parts, and requests the part that is still growing", async ()
   expect(asked).toEqual([{}, { epoch: "1", part: "0" }]);
   expect([bars.firstMs, bars.lastMs]).toEqual([10, 39]);
   expect(bars.at(0, 12, 0)).toMatchObject({ query: { epoch: "1", part: "0", bar: "0" } });
-  expect(bars.at(0, 31, 0)).toMatchObject({ isRunning: true, query: { epoch: "1", running: "0" } });
+  expect(bars.at(0, 31, 0)).toMatchObject({
+    isRunning: true,
+    query: { epoch: "1", lane: "0", at: "34.5" },
+  });
   expect(bars.at(0, 25, 1)).toBeNull();
   await bars.update(ask);
   expect(bars.at(0, 12, 0)).toMatchObject({ count: 3, canOpen: false });

@@ -31,18 +31,20 @@ export function mapTaskDetails(state: State, key: TaskKey): TaskDetails | undefi
     const failure = failureOf(call.index);
     return { ...call, inputs: failure?.inputs ?? call.inputs, failure };
   });
+  const hasEnded = calls.some(({ durationMs }) => durationMs !== null);
+  // A task can also fail for acme's own reasons and run again under its key, so the map's report decides.
   const hasFailed =
     calls.some(({ failure, traceback }) => (failure ?? traceback) !== null) ||
-    state.failures.latest.some((one) => one.key === key);
-  const hasEnded = calls.some(({ durationMs }) => durationMs !== null);
+    (!hasEnded && state.failures.latest.some((one) => one.key === key));
+  const outcome = hasFailed ? "erred" : hasEnded ? "memory" : "forgotten";
+  const shownState = task === undefined || (hasEnded && !task.processing) ? outcome : task.state;
   const worker = task?.processing?.worker.address ?? reported?.worker;
-  const isWaiting =
-    task !== undefined && task.processing === null && !hasFailed && task.state !== "memory";
+  const isWaiting = ["queued", "no-worker"].includes(shownState);
   const noTasks = { count: 0, tasks: [] };
   return {
     key,
     function: keySplit(key),
-    state: task?.state ?? (hasFailed ? "erred" : hasEnded ? "memory" : "forgotten"),
+    state: shownState,
     why: isWaiting ? explain(state, key) : "",
     workers: worker ? [worker] : [],
     resultBytes: null,

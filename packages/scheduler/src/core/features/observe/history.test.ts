@@ -41,7 +41,8 @@ it("samples the cluster and each worker at heartbeats", () => {
     step(state, [{ type: "measured", busyMs }, ...events] as never, atMs, newOutbox());
   };
   beat(2_000, 100);
-  state.counters.finished += 30;
+  state.outcomes.done += 80;
+  state.outcomes.reused += 50;
   beat(2_500, 150);
   beat(4_000, 600);
   const { atMs, columns } = clusterHistory(state);
