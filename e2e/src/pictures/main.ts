@@ -51,7 +51,7 @@ async function dashboard(): Promise<void> {
     for (; run.done < 30 && run.detached?.state === "running"; await sleep(1_000)) {
       run = await acme.describe("many");
     }
-    const page = await browser.newPage({ viewport: { width: 1200, height: 604 } });
+    const page = await browser.newPage({ viewport: { width: 1200, height: 576 } });
     await page.goto(run.detached?.dashboard?.link ?? "");
     await page.locator(".plot canvas").first().waitFor();
     await sleep(2_000);

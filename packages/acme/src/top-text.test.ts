@@ -63,7 +63,9 @@ it("names an overdue call and failed calls with the ends of their paths", () => 
   const map = {
     ...{ id: "m", name: "fit", state: "running" as const, calls: 99, done: 61, failed: 37 },
     ...{ startedMs: 0, endedMs: null, folder: null, container: null },
-    ...{ failures: [{ ...call, log: null }], kinds: [{ kind: "Error: row …", count: 37 }] },
+    ...{ reused: 0, callMs: null, hasProfile: true },
+    failures: [{ ...call, atMs: 1, attempt: 1, log: null }],
+    kinds: [{ kind: "Error: row …", count: 37, firstMs: 1, lastMs: 2 }],
   };
   const late = {
     ...{ ...status, timeLeftMs: null, maps: [map] },

@@ -14,6 +14,8 @@ const failure = (row: number, more = {}) => ({
 });
 const call = (index: number) => ({
   index,
+  atMs: 100 + index,
+  attempt: 1,
   error: `Error: sample ${index} is bad`,
   traceback: "",
   inputs: `${index}`,
@@ -28,14 +30,17 @@ const map = {
   calls: 100,
   done: 63,
   failed: 37,
+  reused: 0,
+  callMs: null,
+  hasProfile: true,
   startedMs: 0,
   endedMs: 9,
   folder: null,
   container: null,
   failures: [call(8), call(3)],
   kinds: [
-    { kind: "Error: sample … is bad", count: 36 },
-    { kind: "TypeError: x", count: 1 },
+    { kind: "Error: sample … is bad", count: 36, firstMs: 110, lastMs: 900 },
+    { kind: "TypeError: x", count: 1, firstMs: 500, lastMs: 500 },
   ],
 };
 
@@ -82,6 +87,14 @@ it("lists all calls that the scheduler keeps, and counts those of maps that it h
   const tasks = { count: 0, failures: [], callCount: 40, calls };
   expect(countFailures(tasks, [map])).toEqual({ tasks: 0, calls: 40 });
   expect(listIncidents(tasks, [map]).map((one) => one.arguments)).toEqual(["8", "3", "50"]);
+});
+
+it("knows the first and last time of a kind, also beyond the calls that are kept", () => {
+  const kinds = groupByKind(listIncidents({ count: 0, failures: [] }, [map]), [map]);
+  expect(kinds).toMatchObject([
+    { firstMs: 103, lastMs: 900 },
+    { firstMs: 500, lastMs: 500 },
+  ]);
 });
 
 it("finds failures by any of their texts", () => {

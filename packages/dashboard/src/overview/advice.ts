@@ -35,13 +35,21 @@ export interface ClusterSnapshot {
   readonly isFinal?: boolean;
 }
 
-const alerts = { noWorkers, failures };
-const warnings = { pausedWorkers, silentWorkers, unsuitableWorkers, busyScheduler };
-const hints = { dominantFunction, idleThreads, spilledResults };
+const allRules = {
+  noWorkers,
+  failures,
+  pausedWorkers,
+  silentWorkers,
+  unsuitableWorkers,
+  busyScheduler,
+  dominantFunction,
+  idleThreads,
+  spilledResults,
+};
 
 /** Returns the advice by the name of its rule, which stays the same while its numbers change. */
 export function advise(snapshot: ClusterSnapshot): ReadonlyMap<string, Advice> {
-  const rules = snapshot.isFinal ? { failures } : { ...alerts, ...warnings, ...hints };
+  const rules = snapshot.isFinal ? { failures } : allRules;
   return new Map(
     Object.entries(rules).flatMap(([name, rule]) =>
       Array.from(rule(snapshot), (advice) => [name, advice] as const),

@@ -45,7 +45,6 @@ import { requestAdvice } from "../report/request-advice.js";
 import type { RunPrinter } from "../report/run-printer.js";
 import type { MapReportBuilder } from "../report/run-report.js";
 import { shownArgumentsText, toShownArguments } from "../report/shown-arguments.js";
-import { TaskDescriptions } from "../report/task-descriptions.js";
 import { rewriteValuePath } from "../report/value-path.js";
 import { parseCategories, WarnedCalls } from "../report/warned-calls.js";
 import type { RunSession } from "../session/run-session.js";
@@ -63,6 +62,7 @@ import {
 } from "./map-cluster.js";
 import { pythonValue } from "./python-route.js";
 import { watchEdits } from "./script-edits.js";
+import { TaskDescriptions } from "./task-descriptions.js";
 import { TaskSender } from "./task-sender.js";
 
 interface RunParts {

@@ -1,7 +1,7 @@
 // What a map tells the dashboard about its tasks, and the limits of that work.
 import { expect, it } from "vitest";
 import type { CallEnd } from "../core/state.js";
-import { messageLimits } from "./limits.js";
+import { messageLimits } from "../report/limits.js";
 import { TaskDescriptions } from "./task-descriptions.js";
 
 const done = (index: number, durationMs: number): CallEnd => ({

@@ -2,10 +2,11 @@
 // that a map of many tiny calls, or of inputs that are slow to format, is not slowed down.
 import type { TaskCall, TaskCalls } from "@acme/protocol/dashboard";
 import { shortenMiddle } from "@acme/runtime/text";
+import { orElse } from "@acme/runtime/values";
 import type { CallBatch, CallEnd, MapEvent, TaskId } from "../core/state.js";
-import type { DoneCall, FailedCall } from "../dispatch/map-cluster.js";
-import { stackText } from "./failure-text.js";
-import { messageLimits } from "./limits.js";
+import { stackText } from "../report/failure-text.js";
+import { messageLimits } from "../report/limits.js";
+import type { DoneCall, FailedCall } from "./map-cluster.js";
 
 /** Both functions take the position of a call that is in flight. */
 interface DescribedMap {
@@ -105,7 +106,8 @@ export class TaskDescriptions {
   #toTaskCall({ index, durationMs, failure }: Attempt): TaskCall {
     return {
       index: this.#map.idOf(index),
-      inputs: this.#map.inputsOf(index, failure?.error),
+      // An input that cannot be formatted must not stop the map.
+      inputs: orElse(() => this.#map.inputsOf(index, failure?.error), ""),
       durationMs: durationMs ?? null,
       traceback: failure ? shortenMiddle(stackText(failure.error), messageLimits.newsChars) : null,
     };
