@@ -89,7 +89,6 @@ export { callAttachedPython } from "./python/attached-python.js";
 export type { PythonResult } from "./python/python-result.js";
 export { anyCode, callEnvironment, type PythonSpec, type SpareSpec } from "./python/python-spec.js";
 export { callPython, endPythonMap, startPython, startSparePython } from "./python/run-python.js";
-export { seed31Of, seedOf } from "./seeds.js";
 export {
   type CallStarts,
   continuedCalls,

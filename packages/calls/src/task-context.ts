@@ -7,8 +7,9 @@ import type { HeldArrays } from "@acme/python";
 import type { CallUsage } from "@acme/runs";
 import type { Dependency } from "@acme/runs/write";
 import { callStorage, runningTask } from "@acme/runtime/task";
+import { seed31Of, seedOf } from "@acme/runtime/values";
 import type { OverwriteLogs } from "./observe/overwrites/overwrite-log.js";
-import { seed31Of, seedOf, seedSourceFromKey } from "./seeds.js";
+import { seedSourceFromKey } from "./seeds.js";
 
 /** Information about the running call; see {@link getTaskContext}. */
 export interface TaskContext {

@@ -1,10 +1,11 @@
 // The context of a call, and where its output goes.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { seed31Of, seedOf } from "@acme/runtime/values";
 import { decodeError } from "@acme/serialize";
 import { expect, test } from "vitest";
 import { callLimits } from "../limits.js";
-import { seed31Of, seedOf, seedSourceFromKey } from "../seeds.js";
+import { seedSourceFromKey } from "../seeds.js";
 import { getTaskContext } from "../task-context.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { temporaryFolder } from "./fixtures/temporary-folder.js";

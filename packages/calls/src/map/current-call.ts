@@ -12,8 +12,8 @@ import type { CallUsage } from "@acme/runs";
 import { appendLog, attemptHeading, type LogPacks, restartHeading } from "@acme/runs/write";
 import { makeSubfolder } from "@acme/runtime/files";
 import { callStorage, runningTask } from "@acme/runtime/task";
+import { seed31Of, seedOf } from "@acme/runtime/values";
 import { callLimits } from "../limits.js";
-import { seed31Of, seedOf } from "../seeds.js";
 import type { ContinuedCall, ProgramContext } from "../task-context.js";
 import type { CallWatch } from "./call-watch.js";
 

@@ -27,6 +27,8 @@ export interface RunFile {
   readonly tidied?: true;
   /** The run's seed, from which the calls' seeds are derived. Defaults to 0. */
   readonly seed?: number;
+  /** In a copy that got a seed of its own, the seeds of the results up to each revision, oldest first. */
+  readonly earlierSeeds?: readonly { readonly seed: number; readonly until: number }[];
   /** The run's revision, which increases whenever a changed plan is accepted, as in an update. Defaults to 0. */
   readonly revision?: number;
   /** Where the run was last started. Paths in its function and inputs refer to that location. */

@@ -23,6 +23,7 @@ export {
   scriptJobVariable,
   scriptThreadsVariable,
 } from "./script-job.js";
+export { seed31Of, seedOf } from "./seeds.js";
 export { timeLimitSignal } from "./signals.js";
 export {
   asFloat,

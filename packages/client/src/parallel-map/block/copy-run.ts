@@ -40,7 +40,8 @@ export async function copyRun(
   // Both runs give their next call the same number, which must not get the same `ACME_SEED`.
   if (keepsSeed) return;
   const seed = randomInt(callLimits.seeds);
-  await writeRunFile(copy.paths.run, { ...run, seed }, { replace: true });
+  const earlierSeeds = [...(run.earlierSeeds ?? []), { seed: run.seed ?? 0, until: next - 1 }];
+  await writeRunFile(copy.paths.run, { ...run, seed, earlierSeeds }, { replace: true });
 }
 
 async function copyFolder(from: string, to: string, paths: RunPaths): Promise<void> {

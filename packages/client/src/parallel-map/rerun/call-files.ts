@@ -10,10 +10,9 @@ import {
   filesOf,
   fillPatterns,
   readDeclared,
-  seed31Of,
-  seedOf,
 } from "@acme/calls";
 import { firstOf, numberedCalls } from "@acme/runs";
+import { seed31Of, seedOf } from "@acme/runtime/values";
 import { commandSpec } from "../../command/command.js";
 import { ArgumentError } from "../../errors.js";
 import { allArguments } from "../inputs/inputs.js";

@@ -1,6 +1,6 @@
 // Answers read-only queries about a run folder, which Python sends before it computes or debugs a map.
 
-import { callEnvironment, seed31Of, seedOf } from "@acme/calls";
+import { callEnvironment } from "@acme/calls";
 import type { PickledFunction, StoredRequest, VariablesRequest } from "@acme/protocol";
 import {
   encodeInputs,
@@ -11,6 +11,7 @@ import {
   type StoredRun,
   taskIdAt,
 } from "@acme/runs";
+import { seed31Of, seedOf } from "@acme/runtime/values";
 import { labelledInputs } from "../inputs/labelled-inputs.js";
 import { compareInputs } from "../rerun/compare-inputs.js";
 import { pickledFunction } from "../rerun/pickled-map.js";
