@@ -511,6 +511,9 @@ importers:
       d3-selection:
         specifier: 'catalog:'
         version: 3.0.1
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
       preact:
         specifier: 'catalog:'
         version: 11.3.0

@@ -26,7 +26,7 @@ function workplace() {
   /** Without the columns from seconds on. */
   const table = async (folder: string) => {
     const { stdout } = await acme("results", folder, "--table");
-    return stdout.split("\n").map((line) => line.split(",").slice(0, -4).join());
+    return stdout.split("\n").map((line) => line.split(",").slice(0, -8).join());
   };
   return { cwd, acme, table };
 }

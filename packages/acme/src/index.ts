@@ -26,6 +26,7 @@ export {
   /** @deprecated Internal. */
   askUser,
   type CallArguments,
+  type CallDetails,
   type CallDone,
   type CallFailed,
   CallKilledError,

@@ -1,7 +1,7 @@
 // Reads the forms of `--input` that produce one call per row: tables, workbook sheets and JSON Lines. Other
 // table-like files are passed to calls by name; for those, it advises the user how to get their rows.
 import { existsSync } from "node:fs";
-import { readTable, readTableForPython, usesColumn } from "@acme/client";
+import { namesAsInputs, readTable, readTableForPython, usesColumn } from "@acme/client";
 import type { ValueType } from "@acme/config";
 import { MapUsageError } from "./errors.js";
 import { readInputFile, toReadError } from "./input-files.js";
@@ -73,7 +73,7 @@ function jsonRows(file: string, rules: ValueRules): readonly unknown[] {
     /([^\r\n]*)(?:\r\n?|\n|$)/g,
   )) {
     lineNumber += 1;
-    if (json.trim() !== "") entries.push(parseJson(json, rules, file, lineNumber));
+    if (json.trim() !== "") entries.push(asInput(parseJson(json, rules, file, lineNumber)));
     if (entries.length > commandLimits.listValues) {
       throw new MapUsageError(
         `${file} has more than ${commandLimits.listValues} rows: split it into several maps`,
@@ -82,6 +82,13 @@ function jsonRows(file: string, rules: ValueRules): readonly unknown[] {
   }
   if (entries.length === 0) throw new MapUsageError(`${file} is empty: there are no inputs`);
   return convertJsonList(entries, rules);
+}
+
+/** Renames the fields of a row of `acme results --table jsonl` as those of its CSV are. */
+function asInput(row: unknown): unknown {
+  if (typeof row !== "object" || row === null || !("peak_bytes" in row)) return row;
+  const values = Object.values(row);
+  return Object.fromEntries(namesAsInputs(Object.keys(row)).map((name, k) => [name, values[k]]));
 }
 
 /** Returns advice on how to read the rows of a table-like file, or undefined for other files. */

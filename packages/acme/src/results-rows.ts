@@ -17,7 +17,11 @@ export async function printRows(
 ): Promise<void> {
   const results = await readResults(folder, { name });
   for (const warning of results.warnings) warn(`acme: WARNING: ${warning}\n`);
-  if (table !== undefined) return print(results.text(table, { sort, head }));
+  if (table !== undefined) {
+    await print(results.text(table, { sort, head }));
+    if (results.guardedColumns.size > 0) warn(guardedText([...results.guardedColumns]));
+    return;
+  }
   const rows = await results.rows({ sort, head });
   const width = process.stdout.columns || Number(process.env.COLUMNS) || Number.POSITIVE_INFINITY;
   const { lines, hidden } = alignedRows(results, rows, { sort, width });
@@ -27,6 +31,10 @@ export async function printRows(
       `${truncateToWidth(`no room for ${escapeControlChars(hidden.join(", "))}`, width - 21)}: --table prints all\n`,
     );
 }
+
+const guardedText = (columns: readonly string[]): string =>
+  `acme: WARNING: in ${columns.length === 1 ? "the column" : "the columns"} ${escapeControlChars(columns.join(", "))}, ` +
+  "text that a spreadsheet would run as a formula got a leading apostrophe; --table jsonl keeps it exact\n";
 
 async function print(texts: AsyncIterable<string> | Iterable<string>): Promise<void> {
   try {

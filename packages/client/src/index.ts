@@ -20,7 +20,7 @@ export {
   PythonValueError,
   pythonFields,
 } from "@acme/python";
-export { jsonText } from "@acme/runs";
+export { jsonText, namesAsInputs } from "@acme/runs";
 export {
   explainFunction,
   FunctionShipError,
@@ -132,6 +132,7 @@ export {
 export {
   arrangeStep,
   type CallArguments,
+  type CallDetails,
   type CallDone,
   type CallFailed,
   CallKilledError,

@@ -17,8 +17,6 @@ export interface ResultsPage {
   readonly notes: readonly string[];
   /** The columns of the results table. The first has the calls' numbers. */
   readonly columns: readonly PageColumn[];
-  /** Each row's position among the inputs and results. Undefined if all positions equal the calls' numbers. */
-  readonly positions?: readonly number[] | undefined;
   readonly repetitions?: Repetitions | undefined;
   /** Output by call number. Calls whose output was omitted have no entry. */
   readonly outputs: Readonly<Record<number, CallOutput>>;
@@ -33,6 +31,8 @@ export interface ResultsPage {
 }
 
 export interface PageColumn {
+  /** Which of the table's last columns this is. Its name may have a prefix. */
+  readonly detail?: "position" | "seed" | "seed31" | "warnings" | undefined;
   readonly name: string;
   /** `fixed` columns are in every table, for example `call`, `status` and `seconds`. */
   readonly role: "input" | "result" | "fixed";

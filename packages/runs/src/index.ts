@@ -230,6 +230,12 @@ export { CallKills } from "./state/call-kills.js";
 export { FileSurvey, type HashFiles } from "./state/file-survey.js";
 export { ResultListing } from "./state/result-listing.js";
 export { type CallState, callsIn, RunState, type StoredResult } from "./state/run-state.js";
+export {
+  detailColumns,
+  isResultsTable,
+  namesAsInputs,
+  parseCategories,
+} from "./table/call-columns.js";
 export { logReader } from "./table/call-logs.js";
 export { columnNames } from "./table/column-names.js";
 export { type NumericArray, numericArrays } from "./table/numeric-arrays.js";
@@ -237,8 +243,8 @@ export { type OpenTable, openTable } from "./table/open-table.js";
 export { PythonValues, type ResultForPython } from "./table/python-values.js";
 export { type RunResults, readResults } from "./table/read-results.js";
 export { readSerialized } from "./table/read-serialized.js";
-export { isResultsTable, type TableFormat, unescaped } from "./table/results-table.js";
-export type { MapFields, ResultRow, TypedMap } from "./table/row-types.js";
+export type { TableFormat } from "./table/results-table.js";
+export type { CallDetails, MapFields, ResultRow, TypedMap } from "./table/row-types.js";
 export { currentRunParts, findRunToRead, RunParts } from "./table/run-parts.js";
 export type { RowSelection } from "./table/select-rows.js";
 export { acceptPlan } from "./upkeep/accept-plan.js";

@@ -3,7 +3,8 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { decodeText, type ValueType } from "@acme/config";
-import { isResultsTable, unescaped } from "@acme/runs";
+import { isResultsTable, namesAsInputs } from "@acme/runs";
+import { unescapeFormula } from "@acme/runtime/text";
 import { findHeader } from "./header-search.js";
 import { tableLimits } from "./limits.js";
 import { sheetSource } from "./sheet-table.js";
@@ -118,9 +119,11 @@ function readResultsTable(path: string, text: string, separator: string): TableF
   const records = parse(path, text, separator, (cell, { quoting, index, records: row }) => {
     if (quoting && row > 0) quotedColumns.add(index);
     hasBareText ||= !quoting && /^(?:done|failed|missing)$/.test(cell);
-    return unescaped(cell);
+    return unescapeFormula(cell);
   });
-  const lines = records.filter(hasValues);
+  const lines = records
+    .filter(hasValues)
+    .map((line, row) => (row === 0 ? { ...line, cells: [...namesAsInputs(line.cells)] } : line));
   const storedTypes = (lines[0]?.cells ?? []).map((_, at): ValueType | undefined => {
     // Quotes mark a column as text only if other text is unquoted. Another program may have resaved the
     // table with every cell quoted.

@@ -12,6 +12,7 @@ export {
 export type { TypedArray } from "@acme/hdf5";
 export type { ContainerFields, ResultShape, StackedResults, TableFormat } from "@acme/runs";
 export {
+  type CallDetails,
   type MapFields,
   NoResultError,
   NoRunError,

@@ -20,7 +20,13 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
   const error = cell("error");
   return (
     <dialog class="drawer" ref={dialog} onClose={close} closedby="any">
-      <button type="button" class="close" onClick={close} title="Close (Escape)">
+      {/* Only a dialog that closes itself returns the focus to where it was. */}
+      <button
+        type="button"
+        class="close"
+        onClick={() => dialog.current?.close()}
+        title="Close (Escape)"
+      >
         ✕<span class="unseen"> close</span>
       </button>
       <h1>
@@ -36,6 +42,7 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
           ["CPU time", duration(milliseconds("cpu_seconds"))],
           ["Peak memory", cell("peak_bytes") ? sizeText(Number(cell("peak_bytes"))) : "–"],
           ["Host", cell("host") ?? "–"],
+          ["Seed", run.detail("seed")?.values[row] ?? "–"],
         ]}
       />
       <Values run={run} row={row} title="Inputs" of="input" />

@@ -5,6 +5,7 @@ import { useMemo, useState } from "preact/hooks";
 import { Arrays } from "./arrays.js";
 import { CallDetails } from "./call-details.js";
 import { Failures } from "./failures.js";
+import { FilterBar, SteadyHeight } from "./filter-bar.js";
 import { Plots } from "./plots.js";
 import { filterRows, noFilter } from "./row-filter.js";
 import { RowsTable } from "./rows-table.js";
@@ -16,14 +17,21 @@ import "./results.css";
 function Report({ run }: { run: Run }) {
   const [filter, setFilter] = useState(noFilter);
   const [openRow, open] = useState<number | null>(null);
-  const rows = useMemo(() => filterRows(run, filter), [run, filter]);
+  const selection = useMemo(() => filterRows(run, filter), [run, filter]);
+  const { rows } = selection;
+  const isFiltered = rows !== run.rows;
   return (
     <main class="report">
       <Summary run={run} />
-      <Plots run={run} rows={rows} open={open} />
-      <Arrays run={run} rows={rows} open={open} />
+      <FilterBar run={run} filter={filter} selection={selection} onFilter={setFilter} />
+      <SteadyHeight isFiltered={isFiltered}>
+        <Plots run={run} rows={rows} open={open} />
+        <Arrays run={run} rows={rows} open={open} />
+      </SteadyHeight>
       <Failures run={run} open={open} />
-      <RowsTable run={run} rows={rows} filter={filter} onFilter={setFilter} open={open} />
+      <SteadyHeight isFiltered={isFiltered}>
+        <RowsTable run={run} selection={selection} open={open} />
+      </SteadyHeight>
       <Usage run={run} open={open} />
       <Provenance run={run} />
       {openRow === null ? null : <CallDetails run={run} row={openRow} close={() => open(null)} />}

@@ -82,7 +82,7 @@ export function Plots({ run, rows, open }: Props) {
         </p>
       )}
       {hasMeans && !repetitions && (
-        <p class="soft">These are single calls. Clear the table's filter to see the means.</p>
+        <p class="soft">These are single calls. Clear the filter to see the means.</p>
       )}
       {means ? (
         <Means of={means} name={result.name} />
@@ -125,7 +125,7 @@ function CallCharts({
 export const filteredText = (run: Run, rows: readonly number[]): string | undefined =>
   rows === run.rows
     ? undefined
-    : `${number(rows.length)} of ${number(run.rows.length)} calls, by the table's filter`;
+    : `${number(rows.length)} of ${number(run.rows.length)} calls, by the filter`;
 
 const isHeatMap = ([x, second]: Axes): boolean => second !== undefined && isGrid(x, second);
 

@@ -1,8 +1,9 @@
 // Filters the rows of a report and the means of their settings, sorts the rows, and writes them as CSV.
 import type { Cell, PageColumn, Repetitions } from "@acme/protocol/dashboard";
-import { escapeFormula, roundedText } from "@acme/runtime/text";
-import { compareKeys, groupBy, type SortKey, toSortKey } from "@acme/runtime/values";
-import type { Column, Run } from "./run.js";
+import { booleanText, escapeFormula, roundedText } from "@acme/runtime/text";
+import { compareKeys, groupBy, numberIn, toSortKey } from "@acme/runtime/values";
+import { type Condition, type Operator, parseFilter } from "./filter-parser.js";
+import { booleanIn, type Column, isMissingWord, type Run } from "./run.js";
 
 export interface Filter {
   /** Words that a row must contain, and comparisons such as `loss < 0.1`. */
@@ -13,67 +14,85 @@ export interface Filter {
 
 export const noFilter: Filter = { text: "", status: "" };
 
-const comparisons: Readonly<Record<string, (order: number) => boolean>> = {
-  "<": (order) => order < 0,
-  "<=": (order) => order <= 0,
-  ">": (order) => order > 0,
-  ">=": (order) => order >= 0,
-  "=": (order) => order === 0,
-  "==": (order) => order === 0,
-  "!=": (order) => order !== 0,
-};
-
-export function filterRows(run: Run, { text, status }: Filter): readonly number[] {
-  const tests: ((row: number) => boolean)[] = [];
-  const statuses = run.column("status").values;
-  if (status !== "") tests.push((row) => statuses[row] === status);
-  // Try the longest names first, so that `val loss` is not mistaken for `loss`.
-  const columns = run.columns.toSorted((a, b) => b.name.length - a.name.length);
-  const names = columns.map(({ name }) => name.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("|");
-  const comparison = new RegExp(`(?<=^|[\\s,])(${names})\\s*([<>=!]=|[<>=])\\s*([^\\s,]*),?`, "g");
-  const asciiText = text.replaceAll("≥", ">=").replaceAll("≤", "<=");
-  const rest = asciiText.replace(comparison, (_, name: string, operator: string, value: string) => {
-    if (value !== "") tests.push(comparisonFilter(run.column(name), operator, value));
-    return "";
-  });
-  for (const word of rest
-    .toLowerCase()
-    .split(/\s+/)
-    .filter((one) => one !== "" && one !== "and")) {
-    const typedKey = toSortKey(word);
-    const containsWord = (cell: Cell | undefined) =>
-      isShownAs(cell, typedKey) ||
-      String(cell ?? "")
-        .toLowerCase()
-        .includes(word);
-    tests.push((row) => run.columns.some(({ values }) => containsWord(values[row])));
-  }
-  return tests.length === 0 ? run.rows : run.rows.filter((row) => tests.every((test) => test(row)));
+export interface Selection {
+  /** Empty if there is a problem. */
+  readonly rows: readonly number[];
+  /** Why the filter was not understood. */
+  readonly problem?: string;
 }
 
-/**
- * Checks whether the table shows a cell as the number that was typed. People type the inputs that they see:
- * NumPy's `logspace` gives 9.999999999999999e-6, which is shown as 1e-5 and so must not count as less than that.
- */
-const isShownAs = (cell: Cell | undefined, typedKey: SortKey): boolean =>
-  typeof cell === "number" &&
-  typeof typedKey === "number" &&
-  Number(roundedText(cell)) === typedKey;
+type RowTest = (row: number) => boolean;
+type CellTest = (cell: Cell) => boolean;
 
-function comparisonFilter(
-  { values, role }: Column,
-  operator: string,
-  value: string,
-): (row: number) => boolean {
-  const operandKey = toSortKey(value);
+export function filterRows(run: Run, { text, status }: Filter): Selection {
+  const parsed = parseFilter(text, run.columns);
+  if ("problem" in parsed) return { rows: [], problem: parsed.problem };
+  const tests = parsed.conditions.map((condition) => rowTest(run, condition));
+  const statuses = run.column("status").values;
+  if (status !== "") tests.push((row) => statuses[row] === status);
+  return {
+    rows:
+      tests.length === 0 ? run.rows : run.rows.filter((row) => tests.every((test) => test(row))),
+  };
+}
+
+function rowTest(run: Run, condition: Condition): RowTest {
+  if ("word" in condition) return wordTest(run, condition.word.toLowerCase());
+  const { column, operator, operands } = condition;
+  if (operator !== "=" && operator !== "!=")
+    return orderTest(column, operator, operands[0] as string);
+  const tests = operands.map((operand) => equalityTest(column, operand));
+  return (row) =>
+    column.partsAt(row).some((cell) => tests.some((test) => test(cell))) === (operator === "=");
+}
+
+function wordTest({ columns }: Run, word: string): RowTest {
+  const number = numberIn(word);
+  // The digits of seeds would match by chance.
+  const searched = columns.filter(({ detail }) => detail === undefined || detail === "warnings");
+  const containsWord = (cell: Cell | undefined) =>
+    isShownAs(cell, number) ||
+    String(cell ?? "")
+      .toLowerCase()
+      .includes(word);
+  return (row) => searched.some(({ values }) => containsWord(values[row]));
+}
+
+const isShownAs = (cell: Cell | undefined, number: number | undefined): boolean =>
+  typeof cell === "number" && Number(roundedText(cell)) === number;
+
+/** Takes the most exact reading of the operand that some cell has. */
+function equalityTest({ texts, values }: Column, operand: string): CellTest {
+  if (texts.has(operand)) return (cell) => cell === operand;
+  if (isMissingWord(operand)) return (cell) => cell === null;
+  const boolean = booleanIn(operand);
+  if (boolean !== undefined) return (cell) => booleanIn(cell) === boolean;
+  const number = numberIn(operand);
+  if (number === undefined) return () => false;
+  if (Number.isNaN(number)) return (cell) => Number.isNaN(numberIn(cell));
+  const key = toSortKey(operand);
+  const isExact: CellTest = (cell) =>
+    numberIn(cell) === number && compareKeys(toSortKey(cell), key) === 0;
+  // People type what they see: NumPy's `logspace` gives 9.999999999999999e-6, which is shown as 1e-5.
+  return values.some(isExact) ? isExact : (cell) => isShownAs(cell, number);
+}
+
+function orderTest(
+  column: Column,
+  operator: Exclude<Operator, "=" | "!=">,
+  operand: string,
+): RowTest {
+  const operandKey = toSortKey(operand);
+  // Results are compared unrounded: `p < 0.05` must keep 0.04999999, although it is shown as 0.05.
+  const isEqual = column.role === "input" ? equalityTest(column, operand) : () => false;
+  const sign = operator.startsWith("<") ? -1 : 1;
   return (row) => {
-    const key = toSortKey(values[row]);
+    const cell = column.values[row] ?? null;
+    const key = toSortKey(cell);
     if (key === null || (typeof key === "string") !== (typeof operandKey === "string"))
-      return operator === "!=";
-    // Results are compared unrounded: `p < 0.05` must keep 0.04999999, although it is shown as 0.05.
-    const isEqual = role === "input" && isShownAs(values[row], operandKey);
-    const order = isEqual ? 0 : compareKeys(key, operandKey);
-    return comparisons[operator]?.(order) === true;
+      return false;
+    const order = isEqual(cell) ? 0 : compareKeys(key, operandKey);
+    return order === 0 ? operator.endsWith("=") : Math.sign(order) === sign;
   };
 }
 
@@ -120,10 +139,14 @@ export function sortRows(run: Run, rows: readonly number[], { name, descends }: 
 }
 
 export function toCsv(columns: readonly Column[], rows: readonly number[]): string {
-  const field = (cell: Cell | undefined) =>
-    typeof cell === "string"
+  const field = (cell: Cell | undefined) => {
+    // The inputs of a Python map have Python's spelling.
+    if (typeof cell === "boolean" || cell === "True" || cell === "False")
+      return booleanText(booleanIn(cell) === true);
+    return typeof cell === "string"
       ? `"${escapeFormula(cell).replaceAll('"', '""')}"`
       : String(cell ?? "");
+  };
   const lines = rows.map((row) => columns.map(({ values }) => field(values[row])).join(","));
   return `${[columns.map(({ name }) => field(name)).join(","), ...lines].join("\n")}\n`;
 }

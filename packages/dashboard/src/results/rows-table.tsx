@@ -1,22 +1,19 @@
-// The report's paginated table, with filter fields, column selection and CSV download. The parent applies
-// the filter, because the plots use it too.
+// The report's paginated table of the filtered rows, with column selection and CSV download.
 import { useMemo, useState } from "preact/hooks";
 import { count, number } from "../shell/formats.js";
-import { Panel, SearchField } from "../shell/parts.js";
-import { type Filter, type Order, sortRows, toCsv } from "./row-filter.js";
-import { type Column, cellText, type OpenCall, type Run } from "./run.js";
+import { Panel } from "../shell/parts.js";
+import { type Order, type Selection, sortRows, toCsv } from "./row-filter.js";
+import type { Column, OpenCall, Run } from "./run.js";
 
 const pageRows = 20;
 
 interface Props {
   readonly run: Run;
-  readonly rows: readonly number[];
-  readonly filter: Filter;
-  readonly onFilter: (filter: Filter) => void;
+  readonly selection: Selection;
   readonly open: OpenCall;
 }
 
-export function RowsTable({ run, rows, filter, onFilter, open }: Props) {
+export function RowsTable({ run, selection: { rows, problem }, open }: Props) {
   const [order, setOrder] = useState<Order>({ name: run.calls.name, descends: false });
   const [names, setNames] = useState(() => defaultColumns(run));
   const sorted = useMemo(() => sortRows(run, rows, order), [run, rows, order]);
@@ -32,8 +29,11 @@ export function RowsTable({ run, rows, filter, onFilter, open }: Props) {
   return (
     <Panel title="Calls" class="calls" aside="Choose a row to see its inputs, error and log">
       <div class="tools">
-        <FilterFields run={run} filter={filter} onFilter={onFilter} />
-        <button type="button" onClick={() => download(run, sorted)}>
+        <button
+          type="button"
+          disabled={problem !== undefined}
+          onClick={() => download(run, sorted)}
+        >
           Download CSV
         </button>
       </div>
@@ -57,7 +57,9 @@ export function RowsTable({ run, rows, filter, onFilter, open }: Props) {
         </button>
         <span class="soft" role="status">
           {to === 0
-            ? noMatchText(filter)
+            ? problem === undefined
+              ? "No call matches"
+              : "No calls are shown until the filter is understood"
             : `${number(from + 1)}–${number(to)} of ${count(sorted.length, "call")}`}
         </span>
       </div>
@@ -65,43 +67,14 @@ export function RowsTable({ run, rows, filter, onFilter, open }: Props) {
   );
 }
 
-const noMatchText = ({ text }: Filter): string =>
-  /[<>=]/.test(text)
-    ? "No call matches. A comparison begins with the exact name of a column."
-    : "No call matches";
-
 /** Returns the default columns, which omit constant inputs and rarely needed details. */
 function defaultColumns({ columns, calls }: Run): ReadonlySet<string> {
-  const isDefault = ({ name, role, varies, values }: Column) => {
+  const isDefault = ({ name, role, detail, varies, values }: Column) => {
     if (role === "input") return varies;
-    if (name === "error") return values.some(Boolean);
+    if (name === "error" || detail === "warnings") return values.some(Boolean);
     return role === "result" || [calls.name, "status", "seconds"].includes(name);
   };
   return new Set(columns.filter(isDefault).map(({ name }) => name));
-}
-
-function FilterFields({ run, filter, onFilter }: Pick<Props, "run" | "filter" | "onFilter">) {
-  const example = run.columns.find(({ role, numbers }) => role === "result" && numbers !== null);
-  return (
-    <>
-      <SearchField
-        what={`words, or compare: ${example?.name ?? "seconds"} < 1`}
-        label="calls"
-        text={filter.text}
-        onChange={(text) => onFilter({ ...filter, text })}
-      />
-      <select
-        aria-label="Status"
-        value={filter.status}
-        onChange={({ currentTarget }) => onFilter({ ...filter, status: currentTarget.value })}
-      >
-        <option value="">any status</option>
-        {run.column("status").levels.map((status) => (
-          <option key={status}>{status}</option>
-        ))}
-      </select>
-    </>
-  );
 }
 
 function ColumnChoice(props: {
@@ -173,11 +146,16 @@ function Row({
   row: number;
   open: OpenCall;
 }) {
+  const choose = ({ currentTarget }: { currentTarget: HTMLElement }) => {
+    // A dialog returns the focus to where it was, but a click on a cell does not move it.
+    currentTarget.querySelector("button")?.focus({ preventScroll: true });
+    open(row);
+  };
   return (
-    <tr onClick={() => open(row)}>
+    <tr onClick={choose}>
       {columns.map((column) => {
         const { name, values } = column;
-        const text = cellText(values[row]);
+        const text = column.textAt(row);
         const tone = name === "error" || (name === "status" && text === "failed") ? "failed" : "";
         return (
           <td key={name} class={`${alignment(column)} ${tone}`} title={String(values[row] ?? "")}>

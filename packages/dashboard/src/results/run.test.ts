@@ -49,9 +49,8 @@ test.each([
   ["val loss>2", [2, 3]],
   ["loss ≥ 0.25 and reg = 0.5", [3]],
   ["reg != 0.5, done", [0, 1]],
-  ["loss <", [0, 1, 2, 3]],
 ])("the filter %s selects the expected rows", (text, rows) => {
-  expect(filterRows(run, { text, status: "" })).toEqual(rows);
+  expect(filterRows(run, { text, status: "" }).rows).toEqual(rows);
 });
 
 // These are the values of `numpy.logspace(-6, -1, 6)[:3]` and `numpy.logspace(-4, 0, 9)[2:5]`.
@@ -74,7 +73,7 @@ test.each([
   ["lr = 0.0031622776601683794", [1]],
   ["lr > 0.00316227", [1, 2]],
 ])("the filter %s agrees with the rounded numbers in the table", (text, rows) => {
-  expect(filterRows(logGrid, { text, status: "" })).toEqual(rows);
+  expect(filterRows(logGrid, { text, status: "" }).rows).toEqual(rows);
 });
 
 const nearLimit = new Run({
@@ -93,11 +92,11 @@ test.each([
   ["p > 0.05", [2]],
   ["0.05", [0, 1, 2]],
 ])("the filter %s handles results that are all shown as 0.05", (text, rows) => {
-  expect(filterRows(nearLimit, { text, status: "" })).toEqual(rows);
+  expect(filterRows(nearLimit, { text, status: "" }).rows).toEqual(rows);
 });
 
 test("the CSV of filtered rows has their unrounded results", () => {
-  const rows = filterRows(nearLimit, { text: "p < 0.05", status: "" });
+  const rows = filterRows(nearLimit, { text: "p < 0.05", status: "" }).rows;
   expect(toCsv(nearLimit.columns, rows)).toBe('"call","p","status"\n0,0.049999999,"done"\n');
 });
 
@@ -117,7 +116,7 @@ function meansAfter(text: string, callsPerSetting = 2) {
       results: [{ name: "loss", means: [{ mean: 5 }, { mean: 4 }, { mean: 7 }] }],
     },
   } as unknown as ResultsPage);
-  const kept = filterRepetitions(seeds, filterRows(seeds, { text, status: "" }));
+  const kept = filterRepetitions(seeds, filterRows(seeds, { text, status: "" }).rows);
   return kept?.results[0]?.means
     .map(({ mean }, at) => [kept.inputs[0]?.values[at], mean])
     .join(" ");

@@ -2,7 +2,7 @@
 // calls.
 import type { Cell, PageColumn, ResultsPage } from "@acme/protocol/dashboard";
 import { inputText, roundedText } from "@acme/runtime/text";
-import { compareKeys, numberIn, toSortKey } from "@acme/runtime/values";
+import { compareKeys, groupBy, numberIn, toSortKey } from "@acme/runtime/values";
 
 /** Shows the details of the call in a row. */
 export type OpenCall = (row: number) => void;
@@ -10,15 +10,27 @@ export type OpenCall = (row: number) => void;
 export const cellText = (cell: Cell | undefined): string =>
   typeof cell === "number" ? roundedText(cell) : String(cell ?? "");
 
+/** Reads a boolean in the spelling of JavaScript, Python or R. */
+export function booleanIn(cell: Cell | undefined): boolean | undefined {
+  if (typeof cell !== "string") return typeof cell === "boolean" ? cell : undefined;
+  return /^(?:true|false)$/i.test(cell) ? cell.toLowerCase() === "true" : undefined;
+}
+
+export const isMissingWord = (word: string): boolean => /^(?:null|None|)$/.test(word);
+
 export class Column implements PageColumn {
   readonly name: string;
   readonly role: PageColumn["role"];
+  readonly detail: PageColumn["detail"];
   readonly values: readonly Cell[];
   readonly varies: boolean;
   #numbers: Float64Array | null | undefined;
   #levels: readonly Cell[] | undefined;
+  #texts: ReadonlySet<string> | undefined;
+  #countByRounded: ReadonlyMap<string, number> | undefined;
 
-  constructor({ name, role, values }: PageColumn) {
+  constructor({ name, role, detail, values }: PageColumn) {
+    this.detail = detail;
     this.name = name;
     this.role = role;
     this.values = values;
@@ -50,6 +62,50 @@ export class Column implements PageColumn {
       .map(({ cell }) => cell);
     return this.#levels;
   }
+
+  /** Whether the column can be compared with a number. That includes one without any value. */
+  get hasNumbers(): boolean {
+    const { values } = this;
+    return (
+      values.some((cell) => numberIn(cell) !== undefined) || values.every((cell) => cell === null)
+    );
+  }
+
+  /** What a filter's `=` is compared with: the cell, or each category of a call's warnings. */
+  partsAt(row: number): readonly Cell[] {
+    const cell = this.values[row] ?? null;
+    return this.detail === "warnings" && typeof cell === "string" ? cell.split(", ") : [cell];
+  }
+
+  /** The distinct texts that a filter can name without quotes. */
+  get texts(): ReadonlySet<string> {
+    this.#texts ??= new Set([
+      ...this.values.flatMap((_, row) =>
+        this.partsAt(row).filter((cell) => typeof cell === "string"),
+      ),
+      ...(this.name === "status" ? ["done", "failed", "missing"] : []),
+    ]);
+    return this.#texts;
+  }
+
+  /** Whether a word is of a kind that the column holds: one of its texts, a number, a boolean or nothing. */
+  isValue(word: string): boolean {
+    if (this.texts.has(word) || isMissingWord(word)) return true;
+    if (booleanIn(word) !== undefined)
+      return this.values.some((cell) => booleanIn(cell) !== undefined);
+    return numberIn(word) !== undefined && this.hasNumbers;
+  }
+
+  /** Formats a cell. An input is rounded only if no other value of the column then looks the same. */
+  textAt(row: number): string {
+    const cell = this.values[row];
+    const text = cellText(cell);
+    if (this.role !== "input" || typeof cell !== "number") return text;
+    this.#countByRounded ??= new Map(
+      [...groupBy(this.levels, cellText)].map(([rounded, cells]) => [rounded, cells.length]),
+    );
+    return this.#countByRounded.get(text) === 1 ? text : String(cell);
+  }
 }
 
 /** The maximum number of inputs in the one-line description of a call. */
@@ -61,6 +117,7 @@ export class Run {
   readonly rows: readonly number[];
   /** The input columns that vary between calls. */
   readonly inputs: readonly Column[];
+  #hasMoved: boolean | undefined;
   #rowByCall: ReadonlyMap<Cell, number> | undefined;
 
   constructor(page: ResultsPage) {
@@ -75,6 +132,11 @@ export class Run {
     return this.columns.find((column) => column.name === name) as Column;
   }
 
+  /** Returns one of the table's last columns, whatever prefix its name has. */
+  detail(kind: NonNullable<PageColumn["detail"]>): Column | undefined {
+    return this.columns.find(({ detail }) => detail === kind);
+  }
+
   /** The column with the calls' numbers. */
   get calls(): Column {
     return this.columns[0] as Column;
@@ -83,8 +145,9 @@ export class Run {
   /** Names a call by its number, and also by its place in the list of results if an update has moved calls. */
   callName(row: number): string {
     if (this.page.isScript) return `index ${this.#indexAt(row)}`;
-    const position = this.page.positions?.[row];
-    return `${this.calls.name} ${this.callAt(row)}${position === undefined ? "" : ` at results[${position}]`}`;
+    const positions = this.detail("position")?.values ?? [];
+    this.#hasMoved ??= positions.some((position, at) => position !== this.callAt(at));
+    return `${this.calls.name} ${this.callAt(row)}${this.#hasMoved ? ` at results[${positions[row]}]` : ""}`;
   }
 
   /** The words that select a row's call in `acme log` and `acme debug`. */
@@ -114,9 +177,10 @@ export class Run {
 
 export function inputsText(inputs: readonly Column[], row: number): string {
   const shownInputs = inputs.slice(0, maxInputsShown);
-  const texts = shownInputs.map(
-    ({ name, values }) => `${name} = ${cellText(values[row]) || inputText(values[row])}`,
-  );
+  const texts = shownInputs.map((column) => {
+    const cell = column.values[row];
+    return `${column.name} = ${typeof cell === "number" ? column.textAt(row) : inputText(cell)}`;
+  });
   return [...texts, ...(shownInputs.length < inputs.length ? ["…"] : [])].join(", ");
 }
 

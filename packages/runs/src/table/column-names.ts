@@ -1,7 +1,7 @@
 // Names the columns of a run's table after their fields, adding a prefix only where names would collide.
 
 import { reserveName } from "../container/fields.js";
-import { callColumn, statusColumns } from "./results-table.js";
+import { callColumn, statusColumns } from "./call-columns.js";
 
 type Paths = readonly (readonly string[])[];
 

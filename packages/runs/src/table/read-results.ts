@@ -15,12 +15,13 @@ import { buildPythonLayout, type PythonLayout } from "./python-layout.js";
 import { readObject } from "./read-serialized.js";
 import {
   headerLine,
+  isGuarded,
   pythonRowLine,
   rowLine,
   type TableFormat,
   tableFormats,
 } from "./results-table.js";
-import type { MapFields, ResultRow, TypedMap } from "./row-types.js";
+import type { CallDetails, MapFields, ResultRow, TypedMap } from "./row-types.js";
 import { findRunToRead, RunParts } from "./run-parts.js";
 import { type RowSelection, selectRows } from "./select-rows.js";
 import { arrayShapes, finishedCall, positionOf, readCallArrays } from "./stored-calls.js";
@@ -28,7 +29,7 @@ import type { TableRows } from "./table-rows.js";
 
 /** A snapshot of a run's results from {@link readResults}. Iterating streams one row per call, in input order. */
 export interface RunResults<Fields extends object = Record<string, unknown>>
-  extends AsyncIterable<Fields & ResultRow> {
+  extends AsyncIterable<Fields & ResultRow & Omit<CallDetails, keyof Fields>> {
   /** Number of rows. */
   readonly count: number;
   /** The column names. */
@@ -44,9 +45,11 @@ export interface RunResults<Fields extends object = Record<string, unknown>>
    *
    * @throws ArgumentError if there is no such column
    */
-  rows(selection?: RowSelection): Promise<(Fields & ResultRow)[]>;
+  rows(selection?: RowSelection): Promise<(Fields & ResultRow & Omit<CallDetails, keyof Fields>)[]>;
   /** Streams the table as `acme results --table` prints it, for `writeFile`. @param format - default: `"csv"` */
   text(format?: TableFormat, selection?: RowSelection): AsyncIterable<string>;
+  /** @internal The columns in which `text()` has so far put an apostrophe before a formula. */
+  readonly guardedColumns: ReadonlySet<string>;
   /** @internal Streams JSON lines for Python, which tell NaN, None and a missing field apart. */
   pythonLines(): AsyncIterable<string>;
   /** @internal Describes the origin of the columns and the stacked output, for Python's `to_xarray()`. */
@@ -107,19 +110,21 @@ export async function readResults<Fields extends object>(
   target: RunTarget,
   which: WhichRun = {},
 ): Promise<RunResults<Fields>> {
+  type Row = Fields & ResultRow & Omit<CallDetails, keyof Fields>;
   checkOptions(["name"], which);
   const storedRun = await findRunToRead(folderOf(target), which);
   const openedTable = await openTable(await RunState.load(storedRun, { streams: true }));
   const { state, table, warnings } = openedTable;
   const { columns } = table;
+  const guardedColumns = new Set<string>();
   const readLog = logReader(storedRun);
   const parts = new RunParts(state, table);
-  async function* iterateRows(selection: RowSelection = {}): AsyncGenerator<Fields & ResultRow> {
+  async function* iterateRows(selection: RowSelection = {}): AsyncGenerator<Row> {
     await parts.note("table");
     for await (const batch of selectRows(table, selection)) {
       for (const cells of batch) {
         const fields = columns.map((name, k) => [name, withPlainNumbers(cells[k])]);
-        yield Object.fromEntries(fields) as Fields & ResultRow;
+        yield Object.fromEntries(fields) as Row;
       }
     }
   }
@@ -137,15 +142,16 @@ export async function readResults<Fields extends object>(
       return parts.noted("columns", table.resultColumns);
     },
     warnings,
+    guardedColumns,
     [Symbol.asyncIterator]: iterateRows,
     async rows(selection) {
-      const rows: (Fields & ResultRow)[] = [];
+      const rows: Row[] = [];
       for await (const row of iterateRows(selection)) rows.push(row);
       return rows;
     },
     async *text(format = "csv", selection = {}) {
       await parts.note("table");
-      yield* streamText(table, format, selection);
+      yield* streamText(table, format, selection, guardedColumns);
     },
     async *pythonLines() {
       await parts.note("table");
@@ -170,14 +176,21 @@ async function* streamText(
   table: TableRows,
   format: TableFormat,
   selection: RowSelection,
+  guardedColumns: Set<string>,
 ): AsyncGenerator<string> {
   if (!tableFormats.includes(format)) {
     throw new ArgumentError(`the format "${format}" is unknown: give ${tableFormats.join(", ")}`);
   }
   const { columns } = table;
   const batches = selectRows(table, selection);
+  const noteGuarded = (cells: readonly unknown[]) => {
+    if (format === "jsonl") return;
+    for (const [k, name] of columns.entries()) if (isGuarded(cells[k])) guardedColumns.add(name);
+  };
+  noteGuarded(columns);
   yield headerLine(columns, format);
   for await (const batch of batches) {
+    batch.forEach(noteGuarded);
     yield batch.map((cells) => rowLine(columns, cells, format)).join("");
   }
 }

@@ -1,23 +1,13 @@
-// Formats a run's table as text, escaping strings that could be mistaken for formulas or numbers. Also lets
-// `readTable` recognize such a table by its fixed columns, and undo the escapes.
+// Formats a run's table as text, escaping strings that could be mistaken for formulas or numbers.
 import { isMissingText } from "@acme/config";
-import { escapeFormula, isNumberText } from "@acme/runtime/text";
+import { booleanText, escapeFormula, isNumberText } from "@acme/runtime/text";
 import { formatFloat, isWholeFloat } from "@acme/runtime/values";
 import { jsonText } from "../inputs/json-text.js";
-
-/** The first column of every table. `statusColumns` come last. */
-export const callColumn = "call";
-const requiredColumns = ["status", "error", "seconds", "host"] as const;
-export const statusColumns = [...requiredColumns, "cpu_seconds", "peak_bytes"] as const;
 
 /** Text formats of a run's results table. */
 export type TableFormat = "csv" | "tsv" | "jsonl";
 
 export const tableFormats: readonly TableFormat[] = ["csv", "tsv", "jsonl"];
-
-/** Whether a header is that of a results table, even if another program has added or reordered columns. */
-export const isResultsTable = (header: readonly string[]): boolean =>
-  [callColumn, ...requiredColumns].every((name) => header.includes(name));
 
 /** Returns the header line, or an empty string for JSON Lines. */
 export const headerLine = (columns: readonly string[], format: TableFormat): string =>
@@ -47,16 +37,17 @@ export function pythonRowLine(columns: readonly string[], cells: readonly unknow
 function cellText(cell: unknown): string {
   if (cell === null) return "";
   if (typeof cell === "number") return String(cell).replace("Infinity", "Inf");
-  if (typeof cell === "bigint" || typeof cell === "boolean") return String(cell);
+  if (typeof cell === "bigint") return String(cell);
+  if (typeof cell === "boolean") return booleanText(cell);
   if (isWholeFloat(cell)) return formatFloat(cell);
   const rawText = typeof cell === "string" ? cell : jsonText(cell);
   const text = escapeFormula(rawText);
   return needsQuotes(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
-/** Removes the escape that keeps spreadsheets from treating a cell as a formula. */
-export const unescaped = (text: string): string =>
-  text.startsWith("'") && escapeFormula(text.slice(1)) === text ? text.slice(1) : text;
+/** Whether CSV and TSV change the cell's text, to keep spreadsheets from running it. */
+export const isGuarded = (cell: unknown): boolean =>
+  typeof cell === "string" && escapeFormula(cell) !== cell;
 
 /** Quotes also mark a text that would otherwise be read as another type. */
 const needsQuotes = (text: string): boolean =>

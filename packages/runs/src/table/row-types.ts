@@ -19,6 +19,18 @@ export interface ResultRow {
   readonly peak_bytes: number | null;
 }
 
+/** The last columns of a results table. Each gets the prefix `acme_` if an input or result has its name. */
+export interface CallDetails {
+  /** Position among the inputs. The call's group in the container is `comp_<position>`. */
+  readonly position: number;
+  /** The call's seed, below 2³². */
+  readonly seed: number;
+  /** The call's seed below 2³¹. */
+  readonly seed31: number;
+  /** The categories of the call's Python warnings, separated by commas; null if it had none. */
+  readonly warnings: string | null;
+}
+
 /** A map whose argument and result types are known. */
 export interface TypedMap<Args, Result> {
   /** The path of the map's container. */

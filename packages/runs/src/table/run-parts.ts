@@ -14,18 +14,16 @@ import { findRun, type WhichRun } from "../records/find-run.js";
 import type { StoredRun } from "../records/run-file.js";
 import { givenFolder } from "../records/run-paths.js";
 import { type CallState, RunState, type StoredResult } from "../state/run-state.js";
+import { detailColumns } from "./call-columns.js";
 import { logReader } from "./call-logs.js";
 import { openTable } from "./open-table.js";
-import { pythonRowLine, statusColumns } from "./results-table.js";
+import { pythonRowLine } from "./results-table.js";
 import { arrayShapes, positionOf, readCallArrays } from "./stored-calls.js";
 import type { TableRows } from "./table-rows.js";
 
 /** The state of a result that cannot be read. */
 const noResult = "none";
 const runExists = "found";
-
-/** These differ whenever a call is repeated, whatever it returns. */
-const usageColumnCount = statusColumns.length - statusColumns.indexOf("seconds");
 
 const shortened = (hexHash: string): string => hexHash.slice(0, rerunLimits.resultHashChars);
 const hashJson = (value: unknown): string => shortened(hash("sha256", JSON.stringify(value)));
@@ -139,11 +137,18 @@ async function hashValue(state: RunState, call: CallState): Promise<string> {
   return shortened(content.digest("hex"));
 }
 
+/** Leaves out the columns from `seconds` on, which may differ when a call is repeated, except its warnings. */
 async function hashTable(table: TableRows): Promise<string> {
-  const content = createHash("sha256").update(JSON.stringify(table.columns));
+  const { columns } = table;
+  const hashedCount = columns.indexOf("seconds");
+  const content = createHash("sha256").update(
+    JSON.stringify(columns.slice(0, -detailColumns.length)),
+  );
   for await (const batch of table.read({ isExact: true })) {
-    for (const cells of batch)
-      content.update(pythonRowLine(table.columns, cells.slice(0, -usageColumnCount)));
+    for (const cells of batch) {
+      const warnings = cells.at(-1) as string | null;
+      content.update(pythonRowLine(columns, cells.slice(0, hashedCount)) + (warnings ?? ""));
+    }
   }
   return shortened(content.digest("hex"));
 }

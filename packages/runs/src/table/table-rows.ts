@@ -11,6 +11,7 @@ import { NoResultError } from "../errors.js";
 import type { WrittenResult } from "../files/result-files.js";
 import { resultLimits } from "../limits.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
+import { callCells, callColumn, detailNames, statusColumns } from "./call-columns.js";
 import { namesWithExtras } from "./column-names.js";
 import { type InputFields, toCell } from "./input-columns.js";
 import { prefetch } from "./prefetch.js";
@@ -21,7 +22,7 @@ import {
   resultFields,
   type TableField,
 } from "./result-fields.js";
-import { callColumn, statusColumns } from "./results-table.js";
+import type { ResultRow } from "./row-types.js";
 import { arrayShapes, readCallArrays } from "./stored-calls.js";
 
 /** The kinds of values that one field has had in any call. */
@@ -66,9 +67,6 @@ class FieldSurvey {
     for (const field of fields) kinds[field] = true;
   }
 }
-
-const toSeconds = (ms: number | undefined): number | null =>
-  ms === undefined ? null : Math.round(ms * 1e3) / 1e6;
 
 type CachedField = TableField | { readonly path: Field["path"]; readonly isOmitted: true };
 
@@ -165,11 +163,8 @@ export class TableRows {
     const isExtra = [...inputs.seen.values(), ...resultColumnFields].map(
       ({ extra, regular }) => extra && !regular,
     );
-    table.columns = [
-      callColumn,
-      ...namesWithExtras(inputPaths, resultNames, isExtra),
-      ...statusColumns,
-    ];
+    const fieldColumns = namesWithExtras(inputPaths, resultNames, isExtra);
+    table.columns = [callColumn, ...fieldColumns, ...statusColumns, ...detailNames(fieldColumns)];
     table.extraInputs = table.inputColumns.filter((_, k) => isExtra[k]);
     const sources = [...inputPaths, ...resultColumnFields.map(({ path }) => path)].map(
       (path, k) => {
@@ -237,7 +232,11 @@ export class TableRows {
   }
 
   get resultColumns(): readonly string[] {
-    return this.columns.slice(1 + this.#inputs.size, -statusColumns.length);
+    return this.columns.slice(1 + this.#inputs.size, this.#statusIndex);
+  }
+
+  get #statusIndex(): number {
+    return 1 + this.#inputs.size + this.#results.size;
   }
 
   /** Whether a field of the arguments was given once for all calls. */
@@ -286,9 +285,7 @@ export class TableRows {
 
   async #buildRow(call: CallState, isExact: boolean, content?: Buffer): Promise<unknown[]> {
     const { at, id, failure, result, broken } = call;
-    const cells = new Array<unknown>(this.columns.length - statusColumns.length).fill(
-      isExact ? undefined : null,
-    );
+    const cells = new Array<unknown>(this.#statusIndex).fill(isExact ? undefined : null);
     const fillCells = (fields: readonly TableField[], columnIndexes: ColumnIndexes) => {
       for (const field of fields) {
         const index = columnIndexes.get(fieldKey(field.path));
@@ -297,19 +294,10 @@ export class TableRows {
     };
     cells[0] = id;
     fillCells(this.#inputsAt(at as number), this.#inputs);
-    const finishRow = (status: string, error: string | null = null) => {
-      const { ms, host, cpuMs, peakBytes } =
-        (status === "missing" ? undefined : (result?.entry ?? failure)) ?? {};
-      return [
-        ...cells,
-        status,
-        error,
-        toSeconds(ms),
-        host || null,
-        toSeconds(cpuMs),
-        peakBytes ?? null,
-      ];
-    };
+    const finishRow = (status: ResultRow["status"], error: string | null = null) => [
+      ...cells,
+      ...callCells(this.#state.storedRun.run, call, status, error),
+    ];
     if (result === undefined) {
       if (failure !== undefined) return finishRow("failed", failure.error);
       return finishRow(

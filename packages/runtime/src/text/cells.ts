@@ -5,12 +5,22 @@ const numberPattern = /^[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?$/i;
 
 export const isNumberText = (text: string): boolean => numberPattern.test(text);
 
+const startsLikeFormula = (text: string): boolean =>
+  formulaPattern.test(text) && !isNumberText(text);
+
 /**
- * Prefixes an apostrophe to text that a spreadsheet would run as a formula. Text that already looks escaped
- * gets another apostrophe, so that the escaping is reversible.
+ * Prefixes an apostrophe to text that a spreadsheet would run as a formula. Labels such as `+` and `-/-` have
+ * nothing to evaluate. Text that already looks escaped gets another apostrophe, so that this is reversible.
  */
 export const escapeFormula = (text: string): string =>
-  formulaPattern.test(text) && !isNumberText(text) ? `'${text}` : text;
+  startsLikeFormula(text) && !/^[-+][-+/]*$/.test(text) ? `'${text}` : text;
+
+/** Reverses {@link escapeFormula}. */
+export const unescapeFormula = (text: string): string =>
+  text.startsWith("'") && startsLikeFormula(text.slice(1)) ? text.slice(1) : text;
+
+/** R, pandas and spreadsheets all read this spelling as a boolean. */
+export const booleanText = (value: boolean): string => (value ? "TRUE" : "FALSE");
 
 /** Formats integers exactly, and other numbers with six significant digits. */
 export function roundedText(value: number): string {
@@ -21,5 +31,9 @@ export function roundedText(value: number): string {
     : String(rounded);
 }
 
-/** Formats an input for use in a sentence, keeping missing values and empty strings visible. */
-export const inputText = (cell: unknown): string => (cell === "" ? '""' : String(cell));
+/** Text that could be mistaken for a missing value, for several values or for another condition. */
+const needsQuotesPattern = /^$|^null$|^[\s"“]|\s$|[\t\r\n]|.[<>=≤≥≠]|\s(?:or|and)\s|^[^[({].*,|^,/is;
+
+/** Formats an input for a condition such as `model = forest`, which the report's filter can read back. */
+export const inputText = (cell: unknown): string =>
+  typeof cell === "string" && needsQuotesPattern.test(cell) ? JSON.stringify(cell) : String(cell);

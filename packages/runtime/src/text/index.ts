@@ -1,7 +1,14 @@
 // Text helpers without I/O, which the pure state machines (`core/` folders) and the dashboard may also
 // import.
 export { callName, indicesName } from "./call-name.js";
-export { escapeFormula, inputText, isNumberText, roundedText } from "./cells.js";
+export {
+  booleanText,
+  escapeFormula,
+  inputText,
+  isNumberText,
+  roundedText,
+  unescapeFormula,
+} from "./cells.js";
 export {
   barText,
   formatBytes,

@@ -10,7 +10,7 @@ import {
 } from "@acme/calls";
 import { TurnLoop } from "@acme/comm";
 import { mapOfKey } from "@acme/protocol";
-import { otherTaskId, taskIdAt, type WrittenResult } from "@acme/runs";
+import { otherTaskId, parseCategories, taskIdAt, type WrittenResult } from "@acme/runs";
 import { callName, formatWalltime, sizeText, spellingFor } from "@acme/runtime/text";
 import type { Client } from "../../client.js";
 import { getPythonInfo } from "../../python/python-function.js";
@@ -46,7 +46,7 @@ import type { RunPrinter } from "../report/run-printer.js";
 import type { MapReportBuilder } from "../report/run-report.js";
 import { type ShownArguments, toShownArguments } from "../report/shown-arguments.js";
 import { rewriteValuePath } from "../report/value-path.js";
-import { parseCategories, WarnedCalls } from "../report/warned-calls.js";
+import { WarnedCalls } from "../report/warned-calls.js";
 import type { RunSession } from "../session/run-session.js";
 import { arrivalEvents } from "./arrivals.js";
 import { placeCalls } from "./call-placement.js";

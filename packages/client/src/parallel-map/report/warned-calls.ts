@@ -20,10 +20,6 @@ interface Category {
   first: WarnedCall[];
 }
 
-/** Returns the categories in a journal entry, which may have been edited. */
-export const parseCategories = (warned: unknown): string[] =>
-  Array.isArray(warned) ? warned.map(String) : [];
-
 export class WarnedCalls {
   #count = 0;
   readonly #categories = new Map<string, Category>();

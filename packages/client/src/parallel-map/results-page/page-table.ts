@@ -1,6 +1,6 @@
 // Reads the table of a run into the JSON-compatible columns of its report.
 import { type Cell, type PageColumn, pageJson } from "@acme/protocol/dashboard";
-import { jsonText, type OpenTable, pythonText } from "@acme/runs";
+import { detailColumns, jsonText, type OpenTable, pythonText } from "@acme/runs";
 import { shortenMiddle } from "@acme/runtime/text";
 import { getOrInsert, groupBy, isWholeFloat, numberIn } from "@acme/runtime/values";
 import { reportLimits } from "./limits.js";
@@ -79,8 +79,9 @@ export async function readPageTable({ table }: OpenTable): Promise<PageTable> {
     isShortened && `Values of more than ${cellChars} characters are shortened.`,
   ];
   return new PageTable(
-    columns.map(({ name, values, labels }) => ({
+    columns.map(({ name, at, values, labels }) => ({
       name,
+      detail: detailColumns[at - (table.columns.length - detailColumns.length)],
       role: columnRole(name, values),
       values: labels?.disambiguate(values) ?? values,
     })),

@@ -162,7 +162,6 @@ async function buildResultsPage(
       name: one.name === "call" ? numberName : one.name,
       values: rows.map((at) => one.values[at] ?? null),
     })),
-    positions: hasMoved ? rows : undefined,
     repetitions: repetitionsFit ? repetitions : undefined,
     outputs: await readOutputs(state, logRows),
     previews: arrays.previews,

@@ -3,7 +3,16 @@ import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { encodeMessage } from "@acme/protocol";
-import { columnNames, frameParts, readFields, readResults, recordLimits, tuple } from "@acme/runs";
+import {
+  columnNames,
+  findRun,
+  frameParts,
+  readFields,
+  readResults,
+  recordLimits,
+  tuple,
+} from "@acme/runs";
+import { seed31Of, seedOf } from "@acme/runtime/values";
 import { encodeValue } from "@acme/serialize";
 import { readTable } from "@acme/tables";
 import { describe, expect, test } from "vitest";
@@ -13,7 +22,10 @@ import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { shared } from "../inputs/markers.js";
 
 const unmeasured = { cpu_seconds: null, peak_bytes: null };
-const done = { status: "done", error: null, seconds: 1.5, host: "node7", ...unmeasured };
+const anyNumber = expect.any(Number);
+const details = { position: anyNumber, seed: anyNumber, seed31: anyNumber, warnings: null };
+const ended = { status: "done", error: null, seconds: 1.5, host: "node7", ...unmeasured };
+const done = { ...ended, ...details };
 
 async function textOf(folder: string, format?: "tsv" | "jsonl"): Promise<string> {
   let text = "";
@@ -32,19 +44,30 @@ test("a row has inputs, single results and how the call ended", async () => {
   const args = [[0.1, 0.2].map((lr) => ({ lr, layers: [8, 4] })), shared({ seed: 7 })];
   const values = [{ loss: -0.5, test: { f1: 1 }, curve: [1, 2] }, new RangeError("diverged")];
   const { folder } = await runHere(values, { args });
+  const { seed = 0 } = (await findRun(folder)).run;
+  const detailsOf = (id: number) => {
+    return {
+      position: id,
+      acme_seed: seedOf(seed, id),
+      seed31: seed31Of(seed, id),
+      warnings: null,
+    };
+  };
+  const cellsOf = (id: number) => Object.values(detailsOf(id)).join();
   const given = { layers: [8, 4], seed: 7 };
   expect(await (await readResults(folder)).rows()).toEqual([
-    { call: 0, lr: 0.1, ...given, loss: -0.5, "test.f1": 1, ...done },
+    { call: 0, lr: 0.1, ...given, loss: -0.5, "test.f1": 1, ...ended, ...detailsOf(0) },
     {
       ...{ call: 1, lr: 0.2, ...given, loss: null, "test.f1": null },
       ...{ status: "failed", error: "RangeError: diverged", seconds: 0.25, host: "node7" },
       ...unmeasured,
+      ...detailsOf(1),
     },
   ]);
   expect(await textOf(folder)).toBe(
-    "call,lr,layers,seed,loss,test.f1,status,error,seconds,host,cpu_seconds,peak_bytes\n" +
-      '0,0.1,"[8,4]",7,-0.5,1,done,,1.5,node7,,\n' +
-      '1,0.2,"[8,4]",7,,,failed,RangeError: diverged,0.25,node7,,\n',
+    "call,lr,layers,seed,loss,test.f1,status,error,seconds,host,cpu_seconds,peak_bytes,position,acme_seed,seed31,warnings\n" +
+      `0,0.1,"[8,4]",7,-0.5,1,done,,1.5,node7,,,${cellsOf(0)}\n` +
+      `1,0.2,"[8,4]",7,,,failed,RangeError: diverged,0.25,node7,,,${cellsOf(1)}\n`,
   );
 });
 
@@ -115,7 +138,7 @@ describe.each([
 
 test("serialized results are columns too", async () => {
   const { folder } = await runHere([3, { loss: 1 }, undefined], { output: "serialized" });
-  expect(await textOf(folder, "tsv")).toBe(
+  expect((await textOf(folder, "tsv")).replace(/(\t\w*){4}$/gm, "")).toBe(
     "call\tx\tresult_0\tloss\tstatus\terror\tseconds\thost\tcpu_seconds\tpeak_bytes\n" +
       "0\t0\t3\t\tdone\t\t1.5\tnode7\t\t\n" +
       "1\t1\t\t1\tdone\t\t1.5\tnode7\t\t\n2\t2\t\t\tdone\t\t1.5\tnode7\t\t\n",
@@ -128,9 +151,9 @@ test("after an update each row has the result of its own inputs", async () => {
   await runHere([30, 0, new Error("no")], { args: [["c", "b", "a"]], outputDir, resume });
   const results = await readResults(outputDir);
   expect(await results.rows()).toMatchObject([
-    { call: 2, x: "c", result_0: 30 },
-    { call: 1, x: "b", result_0: 20 },
-    { call: 0, x: "a", result_0: null, status: "failed" },
+    { call: 2, x: "c", position: 0, result_0: 30 },
+    { call: 1, x: "b", position: 1, result_0: 20 },
+    { call: 0, x: "a", position: 2, result_0: null, status: "failed" },
   ]);
   expect(await results.value(2)).toBe(30);
   await expect(results.value(0)).rejects.toMatchObject({ code: "NO_RESULT", call: 0 });
@@ -212,6 +235,7 @@ test.each([0, 3, 20])("a file of a value with %i large arrays is plain msgpack",
 
 const texts = [
   ...["=SUM(A1)", "+cmd|x", "@a", "-a", " =1", "\t=1", "'=1", "''-x", "'quoted'", "it's"],
+  ...["+", "-", "+/-", "'+"],
   ...["007", "12", "-0.5", "1.10", "NA", "n/a", "", "true", "Inf", " padded "],
   ...['say "hi", twice', "a;b\tc", "two\nlines", "two\r\nlines", "größe"],
 ];
@@ -219,7 +243,9 @@ const texts = [
 test.each(["csv", "tsv"] as const)(
   "the %s table of a map is the input of the next",
   async (format) => {
-    const empty = { error: "", cpu_seconds: "", peak_bytes: "" };
+    // The prefix keeps a seed of the first map from becoming that of the second.
+    const added = { acme_position: anyNumber, acme_seed: anyNumber, acme_seed31: anyNumber };
+    const empty = { ...added, acme_warnings: "", error: "", cpu_seconds: "", peak_bytes: "" };
     const numbers = [-0.5, 1e-300, Number.NaN, -Infinity, 0.1 + 0.2];
     const values = texts.map((text, k) => ({ "=text": text, n: numbers[k % 5], ok: k % 2 === 0 }));
     const { folder } = await runHere(values, { args: [texts.map((_, k) => String(k))] });
@@ -228,7 +254,7 @@ test.each(["csv", "tsv"] as const)(
     const warnings: string[] = [];
     const rows = readTable(path, { onWarning: (text) => warnings.push(text) });
     expect(rows).toEqual(
-      values.map((one, call) => ({ call, x: `${call}`, ...one, ...done, ...empty })),
+      values.map((one, call) => ({ call, x: `${call}`, ...one, ...ended, ...empty })),
     );
     expect(warnings).toEqual([]);
     expect(readTable(path, { texts: true }).map((row) => row["=text"])).toEqual(texts);
@@ -248,8 +274,8 @@ test("only formula-like strings are escaped, and other tables are not unescaped"
 
 test("JSON lines preserve strings and large numbers", async () => {
   const { folder } = await runHere([{ t: "=1", big: 2n ** 60n, inf: -Infinity, nan: Number.NaN }]);
-  expect(await textOf(folder, "jsonl")).toBe(
+  expect((await textOf(folder, "jsonl")).replace(/"seed":\d+,"seed31":\d+,/, "")).toBe(
     '{"call":0,"x":0,"t":"=1","big":1152921504606846976,"inf":-1e999,"nan":null,' +
-      '"status":"done","error":null,"seconds":1.5,"host":"node7","cpu_seconds":null,"peak_bytes":null}\n',
+      '"status":"done","error":null,"seconds":1.5,"host":"node7","cpu_seconds":null,"peak_bytes":null,"position":0,"warnings":null}\n',
   );
 });

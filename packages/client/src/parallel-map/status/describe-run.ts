@@ -16,6 +16,7 @@ import {
   holdsSeveral,
   otherTaskId,
   ownerOf,
+  parseCategories,
   plainEntries,
   RunParts,
   RunState,
@@ -30,7 +31,7 @@ import type { Frontend } from "@acme/runtime/text";
 import { warningsLogHint } from "../report/advice.js";
 import { makeCallsFormatter } from "../report/call-names.js";
 import { CallUsages } from "../report/call-usages.js";
-import { parseCategories, WarnedCalls } from "../report/warned-calls.js";
+import { WarnedCalls } from "../report/warned-calls.js";
 import { storedAdvice } from "../rerun/stored-requests.js";
 import { findOtherAuthor } from "./run-author.js";
 import { storedArrayIndices } from "./script-run.js";

@@ -1,0 +1,231 @@
+// Parses the text of the report's filter into conditions, or says what it does not understand.
+//
+//   adam  "out of memory"       words that some cell of the row contains
+//   loss < 0.1    8 ≤ x ≤ 14    comparisons, which begin or end with the name of a column
+//   depth = 3, 5  model != random forest or "svm"
+//
+// Spaces, commas and `and` separate conditions. Text without quotes must be a value of its column, which is
+// how `random forest` is told from `random` followed by the word `forest`.
+import { numberIn } from "@acme/runtime/values";
+import type { Column } from "./run.js";
+
+export type Operator = "<" | "<=" | ">" | ">=" | "=" | "!=";
+
+export type Condition =
+  | { readonly word: string }
+  | { readonly column: Column; readonly operator: Operator; readonly operands: readonly string[] };
+
+export type ParsedFilter =
+  { readonly conditions: readonly Condition[] } | { readonly problem: string };
+
+export function parseFilter(text: string, columns: readonly Column[]): ParsedFilter {
+  try {
+    return { conditions: new FilterParser(text, columns).conditions() };
+  } catch (error) {
+    if (error instanceof NotUnderstood) return { problem: error.message };
+    throw error;
+  }
+}
+
+class NotUnderstood extends Error {}
+
+const spellings: Readonly<Record<string, Operator>> = {
+  "==": "=",
+  "≠": "!=",
+  "≤": "<=",
+  "≥": ">=",
+};
+const mirrored: Readonly<Record<string, Operator>> = { "<": ">", "<=": ">=", ">": "<", ">=": "<=" };
+
+const operatorPattern = /^\s*([<>=!]=|[<>=≤≥≠])\s*/;
+const wordPattern = /^(?:[^\s,<>=≤≥≠!]|!(?!=))+/;
+const quotedPattern = /^(?:"(?:[^"\\]|\\.)*"|“[^”]*”|'[^']*')(?=$|[\s,])/;
+/** The report ends a long list of inputs with an ellipsis. */
+const separatorPattern = /^(?:[\s,]|(?:and|&&?|…)(?=$|\s))+/i;
+const alternativePattern = /^\s*(?:,\s*(?:or\s+)?|\sor\s+)/i;
+/** These would change the meaning of the filter, so searching for them as words would be a guess. */
+const unsupportedPattern = /^(?:or|not|in|is|between|like|contains|[|!~()]+)$/i;
+
+/** How many of a column's values a message lists. */
+const valuesListed = 5;
+
+const isEquality = (operator: Operator): boolean => operator === "=" || operator === "!=";
+
+class FilterParser {
+  #rest: string;
+  /** The longest names come first, so that `val loss` is not mistaken for `loss`. */
+  readonly #columns: readonly Column[];
+
+  constructor(text: string, columns: readonly Column[]) {
+    this.#rest = text;
+    this.#columns = columns.toSorted((a, b) => b.name.length - a.name.length);
+  }
+
+  conditions(): Condition[] {
+    const conditions: Condition[] = [];
+    for (this.#take(separatorPattern); this.#rest !== ""; this.#take(separatorPattern))
+      conditions.push(...(this.#comparisons() ?? [{ word: this.#word() }]));
+    return conditions;
+  }
+
+  #take(pattern: RegExp): string | undefined {
+    const [match] = pattern.exec(this.#rest) ?? [];
+    this.#rest = this.#rest.slice(match?.length ?? 0);
+    return match;
+  }
+
+  #operator(): Operator | undefined {
+    const text = this.#take(operatorPattern)?.trim();
+    return text === undefined ? undefined : (spellings[text] ?? (text as Operator));
+  }
+
+  #quoted(): string | undefined {
+    const text = this.#take(quotedPattern);
+    if (!text?.startsWith('"')) return text?.slice(1, -1);
+    try {
+      return JSON.parse(text);
+    } catch {
+      throw new NotUnderstood(`in ${text}, write \\\\ for a backslash`);
+    }
+  }
+
+  #word(): string {
+    const quoted = this.#quoted();
+    if (quoted !== undefined) return quoted;
+    const word = this.#take(wordPattern);
+    if (word === undefined) throw new NotUnderstood(`${this.#rest} lacks the name of a column`);
+    if (operatorPattern.test(this.#rest))
+      throw new NotUnderstood(
+        `there is no column ${word}; to search for such text, put it in quotes`,
+      );
+    if (/^["“]/.test(word)) throw new NotUnderstood(`the quote in ${word} is not closed`);
+    if (unsupportedPattern.test(word))
+      throw new NotUnderstood(
+        `${word} is not supported here; write x = 1, 2 or x != 1, or put it in quotes`,
+      );
+    return word;
+  }
+
+  /** Finds the column whose name starts the text and is followed by `end`. */
+  #columnAt(text: string, end: RegExp): Column | undefined {
+    return this.#columns.find(
+      ({ name }) => text.startsWith(name) && end.test(text.slice(name.length)),
+    );
+  }
+
+  /** Matches the start of `8 ≤ x`. */
+  #boundAt(text: string): { bound: string; column: Column } | undefined {
+    const [match, bound = ""] = /^([^\s,<>≤≥]+)\s*(?:[<>]=?|[≤≥])\s*/.exec(text) ?? [];
+    if (match === undefined || numberIn(bound) === undefined) return undefined;
+    const column = this.#columnAt(text.slice(match.length), /^(?:$|[\s,<>≤≥])/);
+    return column && { bound, column };
+  }
+
+  #startsComparison(text: string): boolean {
+    return (this.#columnAt(text, operatorPattern) ?? this.#boundAt(text)) !== undefined;
+  }
+
+  #comparisons(): Condition[] | undefined {
+    const named = this.#columnAt(this.#rest, operatorPattern);
+    const { bound, column } = named
+      ? { bound: undefined, column: named }
+      : (this.#boundAt(this.#rest) ?? {});
+    if (column === undefined) return undefined;
+    const conditions: Condition[] = [];
+    if (bound !== undefined) {
+      this.#rest = this.#rest.slice(bound.length);
+      const operator = mirrored[this.#operator() as Operator] as Operator;
+      checkOperand(column, operator, bound);
+      conditions.push({ column, operator, operands: [bound] });
+    }
+    this.#rest = this.#rest.slice(column.name.length);
+    const operator = this.#operator();
+    if (operator) conditions.push({ column, operator, operands: this.#operands(column, operator) });
+    return conditions;
+  }
+
+  #operands(column: Column, operator: Operator): string[] {
+    checkCommaInNumber(column, operator, this.#rest);
+    const operands = [this.#operand(column, operator)];
+    while (isEquality(operator) && this.#takeAlternative(column, operands.at(-1)))
+      operands.push(this.#operand(column, operator));
+    const [, next] = /^\s+(\S.*)/s.exec(this.#rest) ?? [];
+    if (next === undefined || separatorPattern.test(next) || this.#startsComparison(next))
+      return operands;
+    // A word may follow a number, but after text it could be the rest of a mistyped value.
+    const [word = ""] = wordPattern.exec(next) ?? [];
+    const isWord = numberIn(operands.at(-1)) !== undefined && /^[\p{L}"“]/u.test(word);
+    if (isWord || unsupportedPattern.test(word)) return operands;
+    throw new NotUnderstood(
+      `it is unclear whether ${word || next} belongs to the value of ${column.name}; use quotes, or join conditions with and`,
+    );
+  }
+
+  /** Takes the comma or `or` before another value of the column. */
+  #takeAlternative(column: Column, previous: string | undefined): boolean {
+    const [match] = alternativePattern.exec(this.#rest) ?? [];
+    const next = this.#rest.slice(match?.length);
+    if (match === undefined || next === "" || this.#startsComparison(next)) return false;
+    if (/^(?:and|…$)/i.test(next) && match.trim() === "," && !knownTextAt(column, next))
+      return false;
+    // In `lr = 0.1, adam`, the comma is followed by a word.
+    const [word = ""] = wordPattern.exec(next) ?? [];
+    const isValue = column.isValue(word) || knownTextAt(column, next) || quotedPattern.test(next);
+    if (numberIn(previous) !== undefined && match.trim() === "," && !isValue) return false;
+    this.#rest = next;
+    return true;
+  }
+
+  #operand(column: Column, operator: Operator): string {
+    const known = this.#rest.startsWith('"') ? undefined : knownTextAt(column, this.#rest);
+    if (known !== undefined) {
+      this.#rest = this.#rest.slice(known.length);
+      if (!isEquality(operator)) checkOperand(column, operator, known);
+      return known;
+    }
+    const quoted = this.#quoted();
+    if (quoted !== undefined && isEquality(operator)) return quoted;
+    const operand = quoted ?? this.#take(wordPattern);
+    if (operand === undefined) throw new NotUnderstood(`${column.name} ${operator} needs a value`);
+    checkOperand(column, operator, operand);
+    return operand;
+  }
+}
+
+/** Returns the longest of the column's texts that the filter continues with. */
+function knownTextAt(column: Column, rest: string): string | undefined {
+  let longest = "";
+  for (const text of column.texts) {
+    if (text.length <= longest.length || !rest.startsWith(text)) continue;
+    // A comma or space at the end of a text cannot be told from a separator.
+    if (/^[^\s,][\s,]?$/.test(rest.slice(text.length - 1, text.length + 1))) longest = text;
+  }
+  return longest || undefined;
+}
+
+function checkOperand(column: Column, operator: Operator, operand: string): void {
+  const { name, texts } = column;
+  if (isEquality(operator)) {
+    if (column.isValue(operand)) return;
+    const examples = [...texts].slice(0, valuesListed).join(", ");
+    const more = texts.size > valuesListed ? ", …" : "";
+    throw new NotUnderstood(
+      `${name} is never ${operand}${examples && `; it has ${examples}${more}`}`,
+    );
+  }
+  const number = numberIn(operand);
+  const canBeOrdered =
+    number === undefined ? !column.hasNumbers && texts.size > 0 : column.hasNumbers;
+  if (!canBeOrdered || Number.isNaN(number))
+    throw new NotUnderstood(`the values of ${name} cannot be ordered against ${operand}`);
+}
+
+/** `0,5` and `1,000` are lists only where they cannot be meant as one number. */
+function checkCommaInNumber(column: Column, operator: Operator, rest: string): void {
+  const [text] = /^[-+]?\d+(?:,\d+)+/.exec(rest) ?? [];
+  if (text === undefined || knownTextAt(column, rest)?.includes(",")) return;
+  const readings = [text.replace(",", "."), /,\d{3}$/.test(text) ? text.replaceAll(",", "") : text];
+  if (isEquality(operator) && !readings.some((one) => column.numbers?.includes(Number(one))))
+    return;
+  throw new NotUnderstood(`${text} is ambiguous: write numbers without commas, and lists as 1, 2`);
+}
