@@ -46,7 +46,7 @@ export function FilterBar({ run, filter, selection: { rows, problem }, onFilter 
 export function SteadyHeight(props: { isFiltered: boolean; children: ComponentChildren }) {
   const box = useRef<HTMLDivElement>(null);
   // Measured while rendering, because the filter has not changed the content yet.
-  const heightBefore = box.current?.offsetHeight ?? 0;
+  const heightBefore = box.current?.getBoundingClientRect().height ?? 0;
   useLayoutEffect(() => {
     box.current?.style.setProperty("min-height", props.isFiltered ? `${heightBefore}px` : null);
   });
