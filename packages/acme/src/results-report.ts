@@ -17,6 +17,7 @@ import {
   writeReport,
 } from "@acme/client";
 import { getTunnelHint } from "@acme/credentials/dashboard-link";
+import { errorHeadline, errorKind, withCauses } from "@acme/protocol/dashboard";
 import { commandText } from "@acme/runtime";
 import {
   callName,
@@ -306,16 +307,21 @@ function failuresText(run: RunDescription): string {
   const { failures, failuresFile } = run;
   if (failures.length === 0) return "";
   const { maxListedFailures, errorChars } = commandLimits;
-  const failuresByError = groupBy(failures, ({ error }) => error.split("\n", 1)[0] ?? "");
+  const failuresByError = groupBy(
+    failures,
+    ({ error, cause }) => errorHeadline(error) + errorKind(withCauses("", cause)),
+  );
   const listedGroups = [...failuresByError].slice(0, maxListedFailures);
-  const lines = listedGroups.map(([error, group]) => {
+  const lines = listedGroups.map(([, group]) => {
     const [first] = group;
+    const error = errorHeadline(first.error);
+    const causes = withCauses("", first.cause).split("\n").slice(1).map(detailLine).join("");
     const others = run.fromScript
       ? indicesName(group.slice(1).flatMap(({ arrayIndex }) => arrayIndex ?? []))
       : pluralize(group.length - 1, "more call");
     const othersNote = group.length === 1 ? "" : ` (and ${others})`;
     const call = callName(first, run.fromPython) + inputsText(run, first.index);
-    return `  ${call}: ${shortenEnd(error, errorChars)}${othersNote}\n${lastOutputText(first.error)}`;
+    return `  ${call}: ${shortenEnd(error, errorChars)}${othersNote}\n${causes}${lastOutputText(first.error)}`;
   });
   const omittedCount = failures.length - listedGroups.flatMap(([, group]) => group).length;
   const location = failuresFile === null ? "--json" : basename(failuresFile);
@@ -328,8 +334,11 @@ function lastOutputText(error: string): string {
   const [heading, ...output] = error.trimEnd().split("\n");
   const line = output.at(-1);
   if (line === undefined || !heading?.endsWith("last output:")) return "";
-  return `    ${shortenEnd(escapeControlChars(line), commandLimits.errorChars)}\n`;
+  return detailLine(line);
 }
+
+const detailLine = (line: string): string =>
+  `    ${shortenEnd(escapeControlChars(line), commandLimits.errorChars)}\n`;
 
 const adviceText = (run: RunDescription, runArgs: string): string =>
   (run.advice === null ? "" : `${run.advice}\n`) +

@@ -3,6 +3,7 @@
 
 import { formatDuration } from "@acme/config/units";
 import {
+  errorHeadline,
   errorKind,
   type Failures,
   type FunctionStatus,
@@ -188,8 +189,7 @@ function failuresSection({ maps }: Status, failures: Failures, size: Size): Sect
   };
 }
 
-const failureLine = (name: string, error: string): string =>
-  `${name}: ${error.trim().split("\n", 1)[0]}`;
+const failureLine = (name: string, error: string): string => `${name}: ${errorHeadline(error)}`;
 
 function jobsSection({ jobs, atMs }: Status): Section {
   const row = ({ id, state, reason, expectedStartMs, workers, name }: JobStatus): string[] => [

@@ -5,14 +5,17 @@
 export {
   type ArrayPreview,
   type CallOutput,
+  type Candidate,
   type Cell,
   type FailureGroup,
   type Mean,
+  type NoBestReason,
   type PageColumn,
   pageJson,
   type Repetitions,
   type RequestedLimit,
   type ResultsPage,
+  type Search,
 } from "./results-page.js";
 
 /** Task counts, keyed by Dask's state names. */
@@ -160,8 +163,23 @@ export interface MapStatus {
 }
 
 /** Normalizes an error message for grouping, by replacing numbers, quoted text and paths. */
-export function errorKind(error: string): string {
-  const line = error.trimStart().split("\n", 1)[0] as string;
+export const errorKind = (error: string): string =>
+  headLines(error).map(lineKind).join(`; ${causePrefix}`);
+
+const causePrefix = "caused by ";
+
+/** Appends the causes of an error, which have a line each. */
+export const withCauses = (error: string, cause: string | null | undefined): string =>
+  [error, ...(cause ? cause.split("\n") : [])].join(`\n${causePrefix}`);
+
+/** The first line of an error, and of each cause that {@link withCauses} has appended. */
+const headLines = (error: string): string[] =>
+  error.split(`\n${causePrefix}`).map((one) => one.trim().split("\n", 1)[0] as string);
+
+/** An error with its causes, in one line. */
+export const errorHeadline = (error: string): string => headLines(error).join(`; ${causePrefix}`);
+
+function lineKind(line: string): string {
   return (
     line
       .slice(0, kindChars)

@@ -20,6 +20,9 @@ export interface ResultsPage {
   /** Each row's position among the inputs and results. Undefined if all positions equal the calls' numbers. */
   readonly positions?: readonly number[] | undefined;
   readonly repetitions?: Repetitions | undefined;
+  readonly search?: Search | undefined;
+  /** How many of the failed calls are fits whose error scikit-learn has turned into a score. */
+  readonly failedFits?: number | undefined;
   /** Output by call number. Calls whose output was omitted have no entry. */
   readonly outputs: Readonly<Record<number, CallOutput>>;
   readonly previews: readonly ArrayPreview[];
@@ -59,6 +62,38 @@ export interface Mean {
   readonly count: number;
 }
 
+/** A search of scikit-learn, whose calls fit each candidate to each fold. */
+export interface Search {
+  readonly folds: number;
+  /** The column of the table that has each call's index in `cv_results_`. */
+  readonly candidateColumn: string;
+  /** The number of candidates, including any that are left out. */
+  readonly count: number;
+  /** These have one value for each of `candidates`, which is null if it does not set the parameter. */
+  readonly parameters: readonly PageColumn[];
+  /** The one that decides comes first. `column` has the scores of single fits. */
+  readonly metrics: readonly { readonly name: string; readonly column: string }[];
+  readonly candidates: readonly Candidate[];
+  /** The search's `best_index_`, or the reason why it is not known. */
+  readonly best: number | NoBestReason;
+}
+
+export type NoBestReason =
+  "unfinished" | "failed" | "function" | "metrics" | "round" | "unrecorded";
+
+export interface Candidate {
+  readonly index: number;
+  readonly failedFits: number;
+  /** The number of its calls that have not returned. */
+  readonly unfinishedFits: number;
+  /** One for each metric, as in `cv_results_`. Without a mean there is no rank. */
+  readonly scores: readonly {
+    readonly mean: Cell;
+    readonly std: Cell;
+    readonly rank: number | null;
+  }[];
+}
+
 export interface CallOutput {
   /** The call's log, or only its end if it is long. */
   readonly log: string;
@@ -91,7 +126,9 @@ export interface ArrayPreview {
 export interface FailureGroup {
   /** The error of the group's first call. */
   readonly error: string;
-  /** True if all calls in the group have exactly this error text. */
+  /** The errors that led to it, one per line. */
+  readonly cause?: string | undefined;
+  /** True if all calls in the group have exactly this error text and cause. */
   readonly isVerbatim: boolean;
   readonly count: number;
   /** The numbers of the group's first few calls. */

@@ -15,6 +15,7 @@ from acme_js._joblib_calls import Callback, Item, map_of, refuse_writable_files
 from acme_js._joblib_errors import for_joblib
 from acme_js._joblib_folder import BlockFolder
 from acme_js._joblib_inputs import YieldedCalls
+from acme_js._joblib_search import describe_search, record_search
 from acme_js._map import ParallelMap
 from acme_js._run import VALUES_AT_ONCE, Run
 
@@ -102,6 +103,7 @@ class StoredCalls:
         function, columns = map_of(items, self._nested, self._folder.has_function)
         pmap = _BlockMap(self._series(), function, columns, n_inputs=len(items))
         pmap._options.update(self._options)
+        pmap.search = describe_search(items)
         pmap.take_step(self._folder)
         return pmap
 
@@ -118,7 +120,9 @@ class _BlockMap(ParallelMap):
         #: Further options for Node.
         self.extras: dict[str, Any] = {"keepsJobs": True}
         self.on_written: Callable[[], None] = lambda: None
+        self.search: dict[str, Any] | None = None
         self._prepared: Any = None
+        self._inputs_hash = ""
 
     def take_step(self, folder: BlockFolder) -> None:
         """Fingerprints the map, and has the stored run with its calls moved to its folder."""
@@ -134,7 +138,7 @@ class _BlockMap(ParallelMap):
         if answer["takesOtherInputs"] and not options.get("update"):
             self.extras["resume"] = {"update": True, "isRepeat": True}
         pickled.elsewhere = folder.arrays
-        self._prepared = pickled
+        self._prepared, self._inputs_hash = pickled, answer["inputsHash"]
 
     @functools.cached_property
     def step(self) -> Run:
@@ -169,6 +173,8 @@ class _BlockMap(ParallelMap):
         return pickled
 
     def _written(self) -> None:
+        if self.search is not None:
+            record_search(self.search, self._options["output_dir"], self._inputs_hash)
         self.on_written()
 
     def _what_resumes(self, run: Any) -> str:

@@ -1,6 +1,6 @@
 // The failures view: the kinds of errors, most frequent first, and each failure with its details. Failures
 // are listed oldest first, so that new ones do not move the entry being read.
-import { getTotals } from "@acme/protocol/dashboard";
+import { errorHeadline, getTotals } from "@acme/protocol/dashboard";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { useAnswer, useFunctionColours } from "../shell/asking.js";
@@ -17,7 +17,6 @@ import {
 import { linkTo } from "../shell/views.js";
 import {
   countFailures,
-  firstLine,
   groupByKind,
   type Incident,
   type IncidentKind,
@@ -143,7 +142,7 @@ function ErrorKindsTable(props: {
                   title={error}
                   aria-current={id === props.chosen}
                 >
-                  {firstLine(error) || "no message"}
+                  {errorHeadline(error) || "no message"}
                 </a>
               </td>
               <td>{clock(incidents[0]?.atMs)}</td>
@@ -191,7 +190,7 @@ function IncidentLine({ of: incident, isOpen }: { of: Incident; isOpen: boolean 
           <span class="number">{number(incident.number)}</span>
           <span class="soft">{incident.atMs === null ? incident.name : clock(incident.atMs)}</span>
           <FunctionName name={incident.function} />
-          <span class="error">{firstLine(incident.error) || "no message"}</span>
+          <span class="error">{errorHeadline(incident.error) || "no message"}</span>
           {incident.arguments ? <code class="inputs">{incident.arguments}</code> : null}
         </summary>
         {isExpanded ? <IncidentDetails of={incident} /> : null}

@@ -106,8 +106,6 @@ export function groupByKind(
 
 const kindId = (name: string, error: string): string => `${name}: ${errorKind(error)}`;
 
-export const firstLine = (text: string): string => text.trim().split("\n", 1)[0] as string;
-
 /** Whether any text field of the incident contains `text`, ignoring case. */
 export function matchesSearch(incident: Incident, text: string): boolean {
   const searchText = text.trim().toLowerCase();

@@ -28,6 +28,11 @@ function Cause({ run, group, open }: { run: Run; group: FailureGroup; open: Open
     <article>
       <p class="message failed">
         <b>{number(group.count)} ×</b> {group.error}
+        {group.cause?.split("\n").map((line) => (
+          <span key={line} class="cause">
+            <span class="soft">caused by</span> {line}
+          </span>
+        ))}
         {group.isVerbatim ? null : <span class="soft"> (or the same with other values)</span>}
       </p>
       {group.count > 1 && run.inputs.length > 0 ? <CommonInputs group={group} /> : null}

@@ -22,7 +22,7 @@ const maxCurves = 5;
 /** A ranking shows this many settings from each end. */
 const maxRanks = 12;
 
-interface Summary {
+export interface Summary {
   readonly name: string;
   readonly inputs: readonly Column[];
   readonly settings: readonly ReturnType<typeof describeSetting>[];
@@ -118,7 +118,7 @@ export const tiesText = (tiedCount: number, noun: string): string =>
 const rankSettings = ({ settings }: Summary) =>
   settings.filter(({ value }) => !Number.isNaN(value)).sort((a, b) => a.value - b.value);
 
-function meansChart(summary: Summary, width: number): Plot.PlotOptions {
+export function meansChart(summary: Summary, width: number): Plot.PlotOptions {
   // The filter may leave an input with a single value.
   const [x, y, third] = summary.inputs
     .filter(({ varies }) => varies)

@@ -18,6 +18,7 @@ import {
 import { heatMap, pointsChart } from "./result-charts.js";
 import { filterRepetitions } from "./row-filter.js";
 import { type Column, cellText, extremeRows, type OpenCall, type Run } from "./run.js";
+import { SearchResults } from "./search-results.js";
 
 interface Props {
   readonly run: Run;
@@ -25,7 +26,24 @@ interface Props {
   readonly open: OpenCall;
 }
 
-export function Plots({ run, rows, open }: Props) {
+export function Plots(props: Props) {
+  const [wantsFits, setWantsFits] = useState(false);
+  const { search } = props.run.page;
+  if (search === undefined) return <ResultPlots {...props} />;
+  return (
+    <>
+      <Panel title="Search" class="search-results" aside={filteredText(props.run, props.rows)}>
+        <SearchResults {...props} search={search} />
+        <button type="button" class="link" onClick={() => setWantsFits(!wantsFits)}>
+          {wantsFits ? "Hide single fits" : "Plot single fits"}
+        </button>
+      </Panel>
+      {wantsFits && <ResultPlots {...props} />}
+    </>
+  );
+}
+
+function ResultPlots({ run, rows, open }: Props) {
   const results = useMemo(() => plottableColumns(run), [run]);
   const [result, setResult] = useState(results[0]);
   const [x, setX] = useState<Column>();

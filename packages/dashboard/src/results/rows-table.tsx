@@ -74,7 +74,7 @@ const noMatchText = ({ text }: Filter): string =>
 function defaultColumns({ columns, calls }: Run): ReadonlySet<string> {
   const isDefault = ({ name, role, varies, values }: Column) => {
     if (role === "input") return varies;
-    if (name === "error") return values.some(Boolean);
+    if (name === "error" || name === "cause") return values.some(Boolean);
     return role === "result" || [calls.name, "status", "seconds"].includes(name);
   };
   return new Set(columns.filter(isDefault).map(({ name }) => name));

@@ -15,6 +15,7 @@ export function Summary({ run }: { run: Run }) {
   const { done, failed, missing } = counts;
   const total = done + failed + missing;
   const [stateText, tone] = stateLabels[state] ?? [state, "failed"];
+  const { failedFits = 0 } = run.page;
   const text = failed > 0 && failed === total ? "every call failed" : stateText;
   const createdText = new Date(madeMs).toLocaleString("en-GB", {
     dateStyle: "medium",
@@ -44,6 +45,14 @@ export function Summary({ run }: { run: Run }) {
           ["Time in all calls", duration(1000 * totalSeconds)],
         ]}
       />
+      {failedFits > 0 && (
+        <p class="remark failed">
+          <b>
+            {number(failedFits)} of {count(total, "fit")} failed.
+          </b>{" "}
+          scikit-learn has given them its error_score, so the run keeps them as finished calls.
+        </p>
+      )}
       <Notices label="Warning" tone="warn" texts={warnings} />
       <Notices label="Advice" tone="" texts={advice} />
       <Notices label="Note" tone="soft" texts={notes} />

@@ -72,6 +72,8 @@ export interface FailedEntry extends CallMetadata {
   readonly i: number;
   readonly code: string;
   readonly error: string;
+  /** The errors that led to it, one per line. */
+  readonly cause?: string | undefined;
 }
 
 /** Records that a call was killed and is retried in a larger job. */

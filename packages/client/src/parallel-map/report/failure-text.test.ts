@@ -117,12 +117,13 @@ test("shows a failed call's attempts, location and last output", () => {
 
 test("Python exceptions that wrap different errors are different kinds of failure", () => {
   const kind = (inner: string) => {
-    const stack = `Traceback (most recent call last):\n  File "a.py"\n${inner}\n\nRuntimeError: no model`;
+    const stack = `Traceback (most recent call last):\n  File "a.py"\n${inner}\n\nDuring handling of the above exception, another exception occurred:\n\nRuntimeError: no model`;
     const fields = { name: "RuntimeError", pythonType: "builtins.RuntimeError", stack };
     const error = Object.assign(new Error("no model"), fields);
     return failureKind({ ...nowhere, index: 0, args: [], error });
   };
   expect(kind("KeyError: 'a'")).toBe(kind("KeyError: 'b'"));
   expect(kind("KeyError: 'a'")).not.toBe(kind("OSError: 'a'"));
-  expect(kind("    | KeyError")).not.toBe(kind("    | OSError"));
+  const group = "  | ExceptionGroup: all\n  +-+------- 1 -------\n    | ";
+  expect(kind(`${group}KeyError`)).not.toBe(kind(`${group}OSError`));
 });

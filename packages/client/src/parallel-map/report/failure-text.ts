@@ -1,11 +1,13 @@
 // Formats the failed calls of a run, with their arguments and errors, for `MapError`, the log and
 // `failures.json`.
 import { isAcmeError } from "@acme/protocol";
+import { errorKind, withCauses } from "@acme/protocol/dashboard";
 import { wholeArgumentsText } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
 import { callName, indicesName, pluralize, shortenMiddle } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import { getErrorCode, MapError, type MapFailure } from "../errors/map-errors.js";
+import { causeText } from "./error-causes.js";
 import { messageLimits } from "./limits.js";
 import { shownArgumentsText } from "./shown-arguments.js";
 
@@ -79,8 +81,9 @@ export function createMapError(run: FailedRun): MapError {
 /** Returns a failure's message without call-specific details, for grouping. */
 export function failureKind({ index, taskId = index, error }: MapFailure): string {
   const { name, message, errorTail } = error as Error & { errorTail?: string };
+  const causeKind = errorKind(withCauses("", causeText(error)));
   // Prefer a program's error output, since the message contains its arguments, which differ between calls.
-  const description = `${name}: ${errorTail || message}${exceptionNames(error)}`;
+  const description = `${name}: ${errorTail || message}${causeKind}`;
   // Remove the numbers of tasks, processes and addresses from acme's own messages.
   if (isAcmeError(error) && !("exitCode" in error)) return description.replaceAll(/\d+/g, "");
   return description.replaceAll(new RegExp(`\\bcall ${taskId}\\b`, "g"), "call");
@@ -90,16 +93,9 @@ export function failureKind({ index, taskId = index, error }: MapFailure): strin
 export const getPythonType = (error: Error): string | undefined =>
   (error as { pythonType?: string }).pythonType;
 
-/**
- * Lists the classes in a Python traceback. A library may wrap every error in the same exception, and a
- * message that shows only the first of those would hide the other causes.
- */
-function exceptionNames(error: Error): string {
-  if (getPythonType(error) === undefined) return "";
-  // The members of an exception group have a margin.
-  const names = error.stack?.match(/(?<=^(?: +\| )?)[A-Za-z_][\w.<>]*(?=:|$)/gm);
-  return `\n${[...new Set(names)].sort().join(" ")}`;
-}
+/** The text by which the dashboard shows and groups an error. */
+export const newsText = (error: Error): string =>
+  withCauses(`${error.name}: ${error.message}`.slice(0, messageLimits.newsChars), causeText(error));
 
 function repeatCountText(group: readonly MapFailure[], count: number, isPython?: boolean): string {
   if (count === 1) return "";
@@ -129,7 +125,7 @@ function formatFailure(name: string, failure: MapFailure, isPython?: boolean): s
   return `${head}\n${indent(stackText(error))}${log}`;
 }
 
-/** Formats an error's name, message and stack, without acme's own frames. */
+/** Formats an error's name, message, stack and causes, without acme's own frames. */
 export function stackText(error: Error, maxLines: number = messageLimits.stackLines): string {
   const stack = error.stack ?? "";
   // Python has removed acme's frames and limited the length, and its last lines matter most.
@@ -141,9 +137,8 @@ export function stackText(error: Error, maxLines: number = messageLimits.stackLi
   const lines = (stack.includes(error.message) ? stack : `${head}\n${stack}`).split("\n");
   // The frames that called the function are the same for every call and do not help its author.
   const firstInternalFrame = lines.findIndex((line) => internalFramePattern.test(line));
-  return lines
-    .slice(0, Math.min(firstInternalFrame < 0 ? lines.length : firstInternalFrame, maxLines))
-    .join("\n");
+  const end = Math.min(firstInternalFrame < 0 ? lines.length : firstInternalFrame, maxLines);
+  return withCauses(lines.slice(0, end).join("\n"), causeText(error));
 }
 
 const workerErrorCode = /^(?:COMMAND_|PYTHON_CRASHED|FILE_OVERWRITTEN|JOB_FILE_SHARED)/;

@@ -9,6 +9,9 @@ export const messageLimits = Object.freeze({
   indexesShown: 10,
   /** The number of stack lines shown for a JavaScript error. */
   stackLines: 12,
+  /** The number of an error's causes that are kept, and the length of each. */
+  causesKept: 5,
+  causeChars: 300,
   /** The length of a stack in `failures.json`. The call's error file has all of it. */
   listedStackChars: 8_000,
   /** The line about calls that warned names this many categories, and this many calls for each. */

@@ -2,7 +2,7 @@
 // them.
 import { errorKind } from "@acme/protocol/dashboard";
 import type { MapFailure } from "../errors/map-errors.js";
-import { failureKind } from "./failure-text.js";
+import { failureKind, newsText } from "./failure-text.js";
 import { messageLimits } from "./limits.js";
 
 /** Progress and failures of a {@link MapRun}. */
@@ -72,8 +72,7 @@ export class MapReportBuilder implements MapReport {
     this.failedIndexes.push(failure.index);
     this.onFailure?.(failure);
     increment(this.failuresOfKind, failureKind(failure));
-    const { name, message } = failure.error;
-    increment(this.errorKinds, errorKind(`${name}: ${message}`));
+    increment(this.errorKinds, errorKind(newsText(failure.error)));
   }
 
   end(status: "complete" | "failed" | "cancelled"): void {

@@ -1,6 +1,6 @@
 // Reads the logs, stack traces and arrays of the most important calls, up to the report's size limits.
 import { join } from "node:path";
-import { type ArrayPreview, type CallOutput, pageJson } from "@acme/protocol/dashboard";
+import { type ArrayPreview, type CallOutput, pageJson, withCauses } from "@acme/protocol/dashboard";
 import {
   errorFilePath,
   isLink,
@@ -17,10 +17,21 @@ import { SharedAxes } from "./shared-axes.js";
 
 const jsonBytes = (value: unknown): number => Buffer.byteLength(pageJson(value));
 
-/** Reads the logs and stack traces of `rows`, which must be ordered most important first. */
+type StoredError = Partial<Record<"stack" | "cause" | "pythonType", string>>;
+
+/** A Python traceback already has its causes. */
+const stackWithCauses = ({ stack, cause, pythonType }: StoredError = {}): string | undefined =>
+  typeof stack === "string" ? withCauses(stack, pythonType ? undefined : cause) : undefined;
+
+/**
+ * Reads the logs and stack traces of `rows`, which must be ordered most important first.
+ *
+ * @param tracebacks - those that calls have returned, by position
+ */
 export async function readOutputs(
   { storedRun }: RunState,
   rows: readonly { readonly at: number; readonly hasFailed: boolean }[],
+  tracebacks: ReadonlyMap<number, string>,
 ): Promise<Record<number, CallOutput>> {
   const { logs, logChars, logsBytes, stackChars } = reportLimits;
   const readLog = logReader(storedRun, { lastBytes: logChars });
@@ -29,9 +40,9 @@ export async function readOutputs(
   for (const { at, hasFailed } of rows.slice(0, logs)) {
     const id = taskIdAt(storedRun.calls, at);
     const path = errorFilePath(storedRun.paths, id);
-    const error = hasFailed && !isLink(path) ? readJson<{ stack?: unknown }>(path) : undefined;
-    const stack =
-      typeof error?.stack === "string" ? shortenMiddle(error.stack, stackChars) : undefined;
+    const error = hasFailed && !isLink(path) ? readJson<StoredError>(path) : undefined;
+    const wholeStack = tracebacks.get(at) ?? stackWithCauses(error);
+    const stack = wholeStack && shortenMiddle(wholeStack, stackChars);
     const log = await readLog(id).catch(({ message }: Error) => `[not readable: ${message}]`);
     bytes += jsonBytes({ log, stack });
     if (bytes > logsBytes) break;

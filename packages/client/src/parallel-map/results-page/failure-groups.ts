@@ -5,8 +5,11 @@ import { groupBy, numberIn } from "@acme/runtime/values";
 import { reportLimits } from "./limits.js";
 import type { PageTable } from "./page-table.js";
 
+/** For each row, the errors that led to its error, one per line. */
+type InnerErrors = readonly (string | null)[];
+
 /** The rows of the failed calls by cause, the most frequent first. */
-export function rowsByCause(table: PageTable): number[][] {
+export function rowsByCause(table: PageTable, innerErrors: InnerErrors = []): number[][] {
   const [errors, inputs] = [table.standardColumn<string>("error"), table.varyingColumns("input")];
   const failedRows = table
     .standardColumn("status")
@@ -16,7 +19,9 @@ export function rowsByCause(table: PageTable): number[][] {
     table.standardColumn("host")[row],
   ];
   const groups = groupBy(failedRows, (row) =>
-    normalizeError(errors[row] ?? "", callSpecificValues(row)),
+    [errors[row] ?? "", ...(innerErrors[row]?.split("\n") ?? [])]
+      .map((error) => normalizeError(error, callSpecificValues(row)))
+      .join("\n"),
   );
   return [...groups.values()].sort((a, b) => b.length - a.length);
 }
@@ -49,7 +54,11 @@ interface Condition {
   readonly isOneValue?: boolean;
 }
 
-export function describeCauses(table: PageTable, causes: readonly number[][]): FailureGroup[] {
+export function describeCauses(
+  table: PageTable,
+  causes: readonly number[][],
+  innerErrors: InnerErrors = [],
+): FailureGroup[] {
   const [calls, errors] = [
     table.standardColumn<number>("call"),
     table.standardColumn<string>("error"),
@@ -61,9 +70,13 @@ export function describeCauses(table: PageTable, causes: readonly number[][]): F
   const candidates = [...table.varyingColumns("input"), ...hosts];
   return causes.slice(0, reportLimits.causes).map((rows) => {
     const common = rows.length < 2 ? [] : commonConditions(candidates, rows, finishedRows);
+    const first = rows[0] as number;
     return {
-      error: errors[rows[0] as number] ?? "",
-      isVerbatim: rows.every((row) => errors[row] === errors[rows[0] as number]),
+      error: errors[first] ?? "",
+      cause: innerErrors[first] ?? undefined,
+      isVerbatim: rows.every(
+        (row) => errors[row] === errors[first] && innerErrors[row] === innerErrors[first],
+      ),
       count: rows.length,
       calls: rows.slice(0, reportLimits.causeCalls).map((row) => calls[row] as number),
       common: common.map(({ text }) => text),

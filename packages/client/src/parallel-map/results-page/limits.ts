@@ -4,6 +4,8 @@
 export const reportLimits = Object.freeze({
   /** The largest summary of repetitions. */
   repetitionsBytes: 1_500_000,
+  /** The number of a search's best candidates that are listed. */
+  candidates: 2_000,
   /** A table that exceeds either limit is sampled. */
   rows: 100_000,
   tableBytes: 12_000_000,

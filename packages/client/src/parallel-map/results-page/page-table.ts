@@ -37,7 +37,11 @@ export class PageTable {
   }
 }
 
-export async function readPageTable({ table }: OpenTable): Promise<PageTable> {
+/** @param wholeColumns - the columns whose texts are not shortened */
+export async function readPageTable(
+  { table }: OpenTable,
+  wholeColumns: readonly string[] = [],
+): Promise<PageTable> {
   const { inputColumns, resultColumns } = table;
   const { columns: maxColumns, cellChars, errorChars } = reportLimits;
   const omittedColumns = new Set([
@@ -67,7 +71,8 @@ export async function readPageTable({ table }: OpenTable): Promise<PageTable> {
       const maxChars = name === "error" ? errorChars : cellChars;
       for (const cells of batch) {
         const cell = labels ? labels.add(cells[at]) : toCell(cells[at] ?? null);
-        const isLong = typeof cell === "string" && cell.length > maxChars;
+        const isLong =
+          typeof cell === "string" && cell.length > maxChars && !wholeColumns.includes(name);
         isShortened ||= isLong && name !== "error";
         values.push(isLong ? shortenMiddle(cell, maxChars) : cell);
       }

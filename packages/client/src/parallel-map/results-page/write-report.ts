@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 import { dirname, resolve } from "node:path";
 import { publishBytes } from "@acme/hdf5";
 import { checkOptions, expectKind } from "@acme/protocol";
-import { fillPageTemplate, pageJson, type ResultsPage } from "@acme/protocol/dashboard";
+import { type Cell, fillPageTemplate, pageJson, type ResultsPage } from "@acme/protocol/dashboard";
 import {
   findRun,
   firstOf,
@@ -26,7 +26,8 @@ import type { RunEnd } from "../status/records.js";
 import { readOutputs, readPreviews } from "./call-details.js";
 import { describeCauses, rowsByCause } from "./failure-groups.js";
 import { reportLimits } from "./limits.js";
-import { type PageTable, readPageTable } from "./page-table.js";
+import type { PageTable } from "./page-table.js";
+import { readPageCalls } from "./read-calls.js";
 import { summarizeRepetitions } from "./repetitions.js";
 import { rowsByPriority, rowsThatFit } from "./row-priority.js";
 import { readRequestedLimits, readRunOrigin } from "./run-origin.js";
@@ -108,24 +109,19 @@ async function buildResultsPage(
   const { isFromPython, columns } = openedTable.table;
   const reader = isFromPython ? "python" : "shell";
   const run = await describeCalls(state, calls, reader);
-  const table = await readPageTable(openedTable);
-  const causes = rowsByCause(table);
+  const { table, innerErrors, tracebacks, search } = await readPageCalls(openedTable, calls);
+  const causes = rowsByCause(table, innerErrors);
   const keptRows = rowsThatFit(table, rowsByPriority(table, causes));
   const rows = keptRows.toSorted((a, b) => a - b);
   const status = table.standardColumn("status");
-  const countByStatus = (wanted: string) => status.filter((one) => one === wanted).length;
-  const counts = {
-    done: countByStatus("done"),
-    failed: countByStatus("failed"),
-    missing: countByStatus("missing"),
-  };
+  const counts = countByStatus(status);
   const arrays = await readPreviews(
     state,
     keptRows.filter((row) => status[row] === "done"),
   );
   const logRows = keptRows.map((at) => ({ at, hasFailed: status[at] === "failed" }));
   const cause = end?.cause ?? run.detached?.cause;
-  const repetitions = summarizeRepetitions(table);
+  const repetitions = search ? undefined : summarizeRepetitions(table);
   const repetitionsFit = pageJson(repetitions ?? null).length <= reportLimits.repetitionsBytes;
   const hasMoved = table.standardColumn("call").some((call, at) => call !== at);
   // In Python's data frame, `call` is the position, and `task_id` the number.
@@ -164,14 +160,21 @@ async function buildResultsPage(
     })),
     positions: hasMoved ? rows : undefined,
     repetitions: repetitionsFit ? repetitions : undefined,
-    outputs: await readOutputs(state, logRows),
+    search,
+    failedFits: tracebacks.size,
+    outputs: await readOutputs(state, logRows, tracebacks),
     previews: arrays.previews,
-    failures: describeCauses(table, causes),
+    failures: describeCauses(table, causes, innerErrors),
     requests: await readRequestedLimits(storedRun, rows),
     origin: await readRunOrigin(storedRun),
     isScript: run.fromScript,
     runWords: [folder, ...nameWords].map(shellQuote).join(" "),
   };
+}
+
+function countByStatus(status: readonly Cell[]): ResultsPage["counts"] {
+  const count = (wanted: string) => status.filter((one) => one === wanted).length;
+  return { done: count("done"), failed: count("failed"), missing: count("missing") };
 }
 
 function getRunState(run: RunDescription, { failed, missing }: ResultsPage["counts"]): string {

@@ -9,7 +9,7 @@ import type { Session } from "../../shell/session.js";
 import type { CallDispatcher } from "../dispatch/call-dispatcher.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import { reportCommand } from "../report/advice.js";
-import { stackText } from "../report/failure-text.js";
+import { newsText, stackText } from "../report/failure-text.js";
 import { messageLimits } from "../report/limits.js";
 import type { MapReportBuilder } from "../report/run-report.js";
 import { shownArgumentsText } from "../report/shown-arguments.js";
@@ -142,7 +142,7 @@ function toFailedCall(failure: MapFailure, paths: RunPaths | undefined): FailedC
   const index = failure.taskId ?? failure.index;
   return {
     index,
-    error: `${error.name}: ${error.message}`.slice(0, messageLimits.newsChars),
+    error: newsText(error),
     traceback: shortenMiddle(stackText(error), messageLimits.newsChars),
     inputs: shownArgumentsText(failure),
     worker,

@@ -5,6 +5,7 @@ import type { FailedEntry, Ownership, RunPaths, StoredRun } from "@acme/runs";
 import { argumentsRecord, errorFilePath, packLimits, recordLimits } from "@acme/runs";
 import { makeSubfolder } from "@acme/runtime/files";
 import type { MapFailure } from "../errors/map-errors.js";
+import { causeText } from "../report/error-causes.js";
 import { getPythonType } from "../report/failure-text.js";
 import { readJson } from "../status/records.js";
 
@@ -47,6 +48,7 @@ export class ErrorFiles {
     // Summarize the arguments now, since they may be large and should be freed when the call ends.
     const record = {
       ...errorFields,
+      cause: causeText(error),
       ...details,
       attempt: details.attempts,
       args: argumentsRecord(args),
@@ -63,6 +65,7 @@ export class ErrorFiles {
   restoreFailure({
     i,
     error: text,
+    cause,
     attempt = 1,
     worker = "",
     host = "",
@@ -73,7 +76,7 @@ export class ErrorFiles {
     const storedError = readJson<Partial<Record<string, string>>>(this.#path(i));
     const { code, pythonType, stack = text, logTail = "" } = storedError ?? {};
     const fields = { name, stack, ...(code && { code }), ...(pythonType && { pythonType }) };
-    const error = Object.assign(new Error(messageParts.join(": ")), fields);
+    const error = Object.assign(new Error(messageParts.join(": "), cause ? { cause } : {}), fields);
     return { error, attempts: attempt, worker, host, jobId: job, logTail, warned };
   }
 

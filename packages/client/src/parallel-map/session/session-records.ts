@@ -8,6 +8,7 @@ import {
   writeProvenance,
 } from "@acme/runs";
 import type { MapFailure } from "../errors/map-errors.js";
+import { causeText } from "../report/error-causes.js";
 import type { SessionSetup } from "./session-setup.js";
 
 /** @param call - the call's number, and the code and revision of the session that made it */
@@ -24,7 +25,11 @@ export function doneEntry(
 
 export function failedEntry(failure: MapFailure, codeHash: string): FailedEntry {
   const { index, taskId: i = index, error, worker, host, jobId: job, durationMs: ms } = failure;
-  const reason = { error: `${error.name}: ${error.message}`, t: Date.now() };
+  const reason = {
+    error: `${error.name}: ${error.message}`,
+    cause: causeText(error),
+    t: Date.now(),
+  };
   const location = { attempt: failure.attempts, worker, host, job, code: codeHash, ms };
   return { state: "failed", i, ...reason, ...location, warned: failure.warned };
 }

@@ -7,6 +7,7 @@ import { inspectFile } from "@acme/hdf5";
 import {
   type CallState,
   type ContainerFields,
+  type FailedEntry,
   fieldsIn,
   findRun,
   findRunToRead,
@@ -118,6 +119,8 @@ export interface RunDescription {
     /** Index of `--array`, in a run of `acme sbatch`. */
     readonly arrayIndex?: number;
     readonly error: string;
+    /** The errors that led to it, one per line; absent if there are none. */
+    readonly cause?: string;
   }[];
   /** Path of the file with the arguments and stack traces of failed calls; null if there is none. */
   readonly failuresFile: string | null;
@@ -166,7 +169,7 @@ export async function describeCalls(
   const indices = await storedArrayIndices(storedRun);
   const identifyCall = makeCallIdentifier(storedRun, indices);
   const failures = callStates.flatMap(({ failure }, at) =>
-    failure ? { ...identifyCall(at), error: failure.error } : [],
+    failure ? { ...identifyCall(at), ...errorFields(failure) } : [],
   );
   const endedCount = results.length + failures.length;
   const warned = warnedCalls(callStates, storedRun);
@@ -227,6 +230,8 @@ export async function describeCalls(
     warnings: [...warningsOf(run), ...warnedLines(counts, storedRun, frontend)],
   };
 }
+
+const errorFields = ({ error, cause }: FailedEntry) => ({ error, ...(cause && { cause }) });
 
 /** Returns a function that gives the fields which identify the call at a position. */
 const makeCallIdentifier =

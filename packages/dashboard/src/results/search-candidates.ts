@@ -1,0 +1,52 @@
+// Prepares the candidates of a search for its chart and its table.
+import type { Candidate, Cell, Search } from "@acme/protocol/dashboard";
+import { count } from "../shell/formats.js";
+import { cellText } from "./run.js";
+
+export type ShownCandidate = ReturnType<typeof describeCandidates>[number];
+
+const scoreDigits = 4;
+
+/** Keeps trailing zeros, so that the scores in a column line up. */
+export function scoreText(cell: Cell | undefined): string {
+  if (typeof cell !== "number") return String(cell ?? "");
+  const size = Math.abs(cell);
+  if (size >= 1e7 || (size > 0 && size < 1e-3)) return cell.toExponential(scoreDigits - 1);
+  return cell.toFixed(Math.max(0, scoreDigits - (size < 10 ? 0 : Math.floor(Math.log10(size)))));
+}
+
+/** @param metric - an index into the search's metrics */
+export function describeCandidates({ candidates, parameters, folds }: Search, metric: number) {
+  return candidates.map(({ index, scores, failedFits, unfinishedFits }, at) => {
+    const { mean, std, rank } = scores[metric] as Candidate["scores"][number];
+    const labelWith = (format: (cell: Cell) => string) =>
+      parameters
+        .flatMap(({ name, values: { [at]: cell = null } }) =>
+          cell === null ? [] : `${name} = ${format(cell)}`,
+        )
+        .join(", ") || "the estimator as it is";
+    const label = labelWith(cellText);
+    const value = typeof mean === "number" ? mean : Number.NaN;
+    const spread = typeof std === "number" ? ` ± ${scoreText(std)}` : "";
+    const text = unfinishedFits > 0 ? "–" : scoreText(mean) + spread;
+    const problems = [
+      failedFits > 0 && `${failedFits} of ${count(folds, "fit")} failed`,
+      unfinishedFits > 0 && `${unfinishedFits} of ${count(folds, "fit")} unfinished`,
+    ];
+    const basis = problems.filter(Boolean).join(", ");
+    return {
+      at,
+      index,
+      rank,
+      label,
+      exactLabel: labelWith(String),
+      value,
+      low: value - Number(std),
+      high: value + Number(std),
+      text,
+      basis,
+      note: basis === "" ? "" : "*",
+      title: [label, text, basis].join("\n").trim(),
+    };
+  });
+}
