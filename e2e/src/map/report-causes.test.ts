@@ -17,7 +17,7 @@ const python = `def fit(n):
         raise RuntimeError("no fit") from error
 `;
 
-const javascript = `export function fit(n) {
+const javascript = `export function fit({ n }) {
   const cause = [new TypeError("age"), new Error("disk " + n + " is gone"), "singular"][n % 3];
   throw new Error("no fit", { cause });
 }`;
@@ -36,7 +36,7 @@ it.for(
   const { stderr } = await acme.run(...`map ./${file}#fit -i n=0:6 -o out --local -w 1`.split(" "));
   expect(stderr.match(/2 times: calls \d, \d/g), stderr).toHaveLength(3);
   const summary = await acme.run("results", "out");
-  expect(summary.stdout.match(/no fit \(and 1 more call\)\n +caused by/g)).toHaveLength(3);
+  expect(summary.stderr.match(/no fit \(and 1 more call\)\n +caused by/g)).toHaveLength(3);
 
   const { stdout } = await acme.run("results", "out", "--report");
   const page = await browser.open(pathToFileURL(stdout).href);

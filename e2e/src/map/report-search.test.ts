@@ -50,6 +50,7 @@ itInSoak("shows a search as scikit-learn ranks it", { timeout: 300_000 }, async 
   expect(await textOf(page, ".best")).toContain("C = 10");
 
   expect(await textOf(await open("ties"), ".best")).toContain("scikit-learn takes the first");
+  expect(await textOf(await open("scored"), ".best")).toMatch(/C = -1 .*3 of 3 fits failed/);
   expect(await textOf(await open("function"), ".best")).toMatch(/^No best.* function of yours/);
   expect(await textOf(await open("halving"), ".best")).toMatch(/^No best.* one round/);
   expect(await textOf(await open("plain"), ".extremes")).toMatch(/^Mean test_scores: .*3 calls/);

@@ -167,8 +167,6 @@ export interface Arrangement {
   readonly moves: readonly MovedRun[];
   /** Whether the map may change the run's list of calls without `update`. */
   readonly takesOtherInputs: boolean;
-  /** Identifies the step's list of calls. The run has this hash once it has accepted them. */
-  readonly inputsHash: string;
 }
 
 type Options = Readonly<Record<string, unknown>>;

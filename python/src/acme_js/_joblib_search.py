@@ -39,8 +39,9 @@ def describe_search(items: Sequence[Item]) -> dict[str, Any] | None:
     }
 
 
-def record_search(search: dict[str, Any], folder: str, inputs_hash: str) -> None:
+def record_search(search: dict[str, Any], folder: str, version: str) -> None:
     """The file is named after the calls, since the run may still refuse them and keep others."""
+    _, inputs_hash = version.split()
     path = os.path.join(folder, ".acme", f"search-{inputs_hash[:_HASH_DIGITS]}.json")
     temporary = f"{path}.{uuid.uuid4().hex}.tmp"
     # Without it, the report only names no best candidate.

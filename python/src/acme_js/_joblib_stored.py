@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import functools
 import sys
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from acme_js import _pool, _unfinished_fits
+from acme_js._connection import Connection
 from acme_js._display import Display, PartDisplay, SeriesDisplay
 from acme_js._errors import AcmeError
 from acme_js._joblib_calls import Callback, Item, map_of, refuse_writable_files
@@ -113,6 +113,8 @@ class _BlockMap(ParallelMap):
 
     #: With joblib's own backends, each call gets a copy in the same state.
     _splits_generators = False
+    #: Its run, once the map is written. It refuses reads once it is another map's.
+    step: Run
 
     def __init__(self, series: SeriesDisplay, /, *args: Any, **keywords: Any) -> None:
         super().__init__(*args, **keywords)
@@ -122,7 +124,6 @@ class _BlockMap(ParallelMap):
         self.on_written: Callable[[], None] = lambda: None
         self.search: dict[str, Any] | None = None
         self._prepared: Any = None
-        self._inputs_hash = ""
 
     def take_step(self, folder: BlockFolder) -> None:
         """Fingerprints the map, and has the stored run with its calls moved to its folder."""
@@ -138,16 +139,7 @@ class _BlockMap(ParallelMap):
         if answer["takesOtherInputs"] and not options.get("update"):
             self.extras["resume"] = {"update": True, "isRepeat": True}
         pickled.elsewhere = folder.arrays
-        self._prepared, self._inputs_hash = pickled, answer["inputsHash"]
-
-    @functools.cached_property
-    def step(self) -> Run:
-        """Its run, which refuses reads once it is another map's. Writing changes the request."""
-        run = Run(self._options["output_dir"], self._name)
-        with _pool.borrowed() as connection:
-            request = {"op": "versionOfMap", "map": self._prepared.request}
-            run._which["version"] = connection.ask(request, Display())
-        return run
+        self._prepared = pickled
 
     def all_results(self) -> list[Any]:
         values: list[Any] = []
@@ -172,9 +164,14 @@ class _BlockMap(ParallelMap):
         refuse_writable_files(pickled)
         return pickled
 
-    def _written(self) -> None:
+    def _written(self, connection: Connection) -> None:
+        # The version is not known earlier, since writing changes the request.
+        version = connection.ask({"op": "versionOfMap", "map": self._prepared.request}, Display())
+        step = Run(self._options["output_dir"], self._name)
+        step._which["version"] = version
+        self.step = step
         if self.search is not None:
-            record_search(self.search, self._options["output_dir"], self._inputs_hash)
+            record_search(self.search, self._options["output_dir"], version)
         self.on_written()
 
     def _what_resumes(self, run: Any) -> str:

@@ -330,6 +330,7 @@ class ParallelMap:
             place = connection.ask(wish, display)
             try:
                 pickled.write(place["objects"], on_value is None and options.get("fsync", True))
+                self._written(connection)
             except BaseException:
                 # Node has claimed the run for these pickles, and keeps it until it is interrupted.
                 with contextlib.suppress(AcmeError):
@@ -338,7 +339,6 @@ class ParallelMap:
             if pickled.generators is not None:
                 self._children = pickled.generators.take(place["folder"], self._name)
             run = place["folder"] and Run(place["folder"], place["name"])
-            self._written()
             options.update({"outputDir": run.folder} if run else {})
             kept = ("write_worker_results", "seed", *OF_CODE)
             self._last_options = {name: given[name] for name in kept if name in given}
@@ -362,7 +362,7 @@ class ParallelMap:
             self._run = run and run._pinned(connection)
             return answer
 
-    def _written(self) -> None:
+    def _written(self, connection: Connection) -> None:
         """Is called once the function and arguments are stored, before any call starts."""
 
     def _what_resumes(self, run: Run) -> str:

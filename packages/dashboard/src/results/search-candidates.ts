@@ -31,7 +31,7 @@ export function describeCandidates({ candidates, parameters, folds }: Search, me
     const text = unfinishedFits > 0 ? "–" : scoreText(mean) + spread;
     const problems = [
       failedFits > 0 && `${failedFits} of ${count(folds, "fit")} failed`,
-      unfinishedFits > 0 && `${unfinishedFits} of ${count(folds, "fit")} unfinished`,
+      unfinishedFits > 0 && `${unfinishedFits} of ${count(folds, "fit")} without a result`,
     ];
     const basis = problems.filter(Boolean).join(", ");
     return {

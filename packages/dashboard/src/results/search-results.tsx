@@ -17,7 +17,7 @@ interface Props {
 }
 
 const noBestTexts: Readonly<Record<NoBestReason, string>> = {
-  unfinished: "some fits have not finished",
+  unfinished: "some fits have no result",
   failed: "every fit failed",
   function: "the search chooses it with a function of yours",
   metrics: "the search has several metrics, and refit names none",
@@ -70,7 +70,7 @@ export function SearchResults({ run, rows, open, search }: Props) {
         {count(search.count, "candidate")}, {count(folds, "fold")}. Means and standard deviations
         are over all folds, as in cv_results_. Higher is better.
         {shown.some(({ note }) => note !== "") &&
-          " * marks candidates with failed or unfinished fits."}
+          " * marks candidates with fits that failed or have no result."}
         {candidates.length < search.count &&
           ` Only the first ${number(candidates.length)} by ${metrics[0]?.name} are listed.`}
       </p>
@@ -84,7 +84,9 @@ function Best({ search }: { search: Search }) {
   const all = useMemo(() => describeCandidates(search, 0), [search]);
   if (typeof best === "string")
     return <p class="best soft">No best candidate is named, since {noBestTexts[best]}.</p>;
-  const { exactLabel, text, rank } = all.find(({ index }) => index === best) as ShownCandidate;
+  const { exactLabel, text, rank, basis } = all.find(
+    ({ index }) => index === best,
+  ) as ShownCandidate;
   const tiedCount = all.filter((one) => one.rank === rank).length;
   return (
     <p class="best">
@@ -97,6 +99,7 @@ function Best({ search }: { search: Search }) {
           Mean {metrics[0]?.name} <b>{text}</b>
           {tiesText(tiedCount, "candidate")}
           {tiedCount > 1 && "; scikit-learn takes the first"}
+          {basis && <span class="failed"> ({basis}, and the mean includes error_score)</span>}
         </>
       )}
     </p>

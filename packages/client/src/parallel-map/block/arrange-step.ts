@@ -50,7 +50,7 @@ export async function arrangeStep(request: ArrangeRequest): Promise<Arrangement>
   const inputs = labelledInputs(map.count, map.arguments);
   const own = await runOfFunction(folder, map.name);
   const inputsHash = (await encodeInputs(inputs)).facts.sha256;
-  const unchanged = { displaced, moves: [], takesOtherInputs: false, inputsHash };
+  const unchanged = { displaced, moves: [], takesOtherInputs: false };
   const isUnchanged =
     isSameCode(code, own?.run.code.at(-1)) && own?.run.inputs.sha256 === inputsHash;
   if (isUnchanged && displaced.length === 0) return unchanged;
@@ -73,7 +73,6 @@ export async function arrangeStep(request: ArrangeRequest): Promise<Arrangement>
     displaced: [...others, ...aside, ...(!isKnown && (choice ?? own) ? [String(number)] : [])],
     moves,
     takesOtherInputs: choice !== undefined && !(stays && isUnchanged),
-    inputsHash,
   };
 }
 
