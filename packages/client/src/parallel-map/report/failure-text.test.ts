@@ -116,8 +116,9 @@ test("shows a failed call's attempts, location and last output", () => {
 });
 
 test("Python exceptions that wrap different errors are different kinds of failure", () => {
+  const during = "During handling of the above exception, another exception occurred:";
   const kind = (inner: string) => {
-    const stack = `Traceback (most recent call last):\n  File "a.py"\n${inner}\n\nDuring handling of the above exception, another exception occurred:\n\nRuntimeError: no model`;
+    const stack = `Traceback (most recent call last):\n  File "a.py"\n${inner}\n\n${during}\n\nRuntimeError: no model`;
     const fields = { name: "RuntimeError", pythonType: "builtins.RuntimeError", stack };
     const error = Object.assign(new Error("no model"), fields);
     return failureKind({ ...nowhere, index: 0, args: [], error });
