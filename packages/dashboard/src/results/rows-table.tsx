@@ -71,7 +71,7 @@ export function RowsTable({ run, selection: { rows, problem }, open }: Props) {
 function defaultColumns({ columns, calls }: Run): ReadonlySet<string> {
   const isDefault = ({ name, role, detail, varies, values }: Column) => {
     if (role === "input") return varies;
-    if (name === "error" || detail === "warnings") return values.some(Boolean);
+    if (name === "error" || name === "cause" || detail === "warnings") return values.some(Boolean);
     return role === "result" || [calls.name, "status", "seconds"].includes(name);
   };
   return new Set(columns.filter(isDefault).map(({ name }) => name));
