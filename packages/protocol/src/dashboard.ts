@@ -5,26 +5,31 @@ import type { CallDetails, FailedCall, MapStatus } from "./dashboard-maps.js";
 
 export {
   type CallDetails,
+  errorHeadline,
   errorKind,
   type FailedCall,
   type KindCount,
   type MapStatus,
   type TaskCall,
   type TaskCalls,
+  withCauses,
 } from "./dashboard-maps.js";
 export { callsOfKey } from "./map-keys.js";
 export {
   type ArrayPreview,
   type CallOutput,
+  type Candidate,
   type Cell,
   type FailureGroup,
   type ImageLayout,
   type Mean,
+  type NoBestReason,
   type PageColumn,
   pageJson,
   type Repetitions,
   type RequestedLimit,
   type ResultsPage,
+  type Search,
 } from "./results-page.js";
 
 /** Task counts, keyed by Dask's state names. */

@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-import functools
 import sys
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from acme_js import _pool, _unfinished_fits
+from acme_js._connection import Connection
 from acme_js._display import Display, PartDisplay, SeriesDisplay
 from acme_js._errors import AcmeError
 from acme_js._joblib_calls import Callback, Item, map_of, refuse_writable_files
 from acme_js._joblib_errors import for_joblib
 from acme_js._joblib_folder import BlockFolder
 from acme_js._joblib_inputs import YieldedCalls
+from acme_js._joblib_search import describe_search, record_search
 from acme_js._map import ParallelMap
 from acme_js._run import VALUES_AT_ONCE, Run
 
@@ -102,6 +103,7 @@ class StoredCalls:
         function, columns = map_of(items, self._nested, self._folder.has_function)
         pmap = _BlockMap(self._series(), function, columns, n_inputs=len(items))
         pmap._options.update(self._options)
+        pmap.search = describe_search(items)
         pmap.take_step(self._folder)
         return pmap
 
@@ -111,6 +113,8 @@ class _BlockMap(ParallelMap):
 
     #: With joblib's own backends, each call gets a copy in the same state.
     _splits_generators = False
+    #: Its run, once the map is written. It refuses reads once it is another map's.
+    step: Run
 
     def __init__(self, series: SeriesDisplay, /, *args: Any, **keywords: Any) -> None:
         super().__init__(*args, **keywords)
@@ -118,6 +122,7 @@ class _BlockMap(ParallelMap):
         #: Further options for Node.
         self.extras: dict[str, Any] = {"keepsJobs": True}
         self.on_written: Callable[[], None] = lambda: None
+        self.search: dict[str, Any] | None = None
         self._prepared: Any = None
 
     def take_step(self, folder: BlockFolder) -> None:
@@ -135,15 +140,6 @@ class _BlockMap(ParallelMap):
             self.extras["resume"] = {"update": True, "isRepeat": True}
         pickled.elsewhere = folder.arrays
         self._prepared = pickled
-
-    @functools.cached_property
-    def step(self) -> Run:
-        """Its run, which refuses reads once it is another map's. Writing changes the request."""
-        run = Run(self._options["output_dir"], self._name)
-        with _pool.borrowed() as connection:
-            request = {"op": "versionOfMap", "map": self._prepared.request}
-            run._which["version"] = connection.ask(request, Display())
-        return run
 
     def all_results(self) -> list[Any]:
         values: list[Any] = []
@@ -168,7 +164,14 @@ class _BlockMap(ParallelMap):
         refuse_writable_files(pickled)
         return pickled
 
-    def _written(self) -> None:
+    def _written(self, connection: Connection) -> None:
+        # The version is not known earlier, since writing changes the request.
+        version = connection.ask({"op": "versionOfMap", "map": self._prepared.request}, Display())
+        step = Run(self._options["output_dir"], self._name)
+        step._which["version"] = version
+        self.step = step
+        if self.search is not None:
+            record_search(self.search, self._options["output_dir"], version)
         self.on_written()
 
     def _what_resumes(self, run: Any) -> str:

@@ -18,6 +18,7 @@ import {
 import { heatMap, pointsChart } from "./result-charts.js";
 import { filterRepetitions } from "./row-filter.js";
 import { type Column, cellText, extremeRows, type OpenCall, type Run } from "./run.js";
+import { SearchResults } from "./search-results.js";
 
 interface Props {
   readonly run: Run;
@@ -25,7 +26,24 @@ interface Props {
   readonly open: OpenCall;
 }
 
-export function Plots({ run, rows, open }: Props) {
+export function Plots(props: Props) {
+  const [wantsFits, setWantsFits] = useState(false);
+  const { search } = props.run.page;
+  if (search === undefined) return <ResultPlots {...props} />;
+  return (
+    <>
+      <Panel title="Search" class="search-results" aside={filteredText(props.run, props.rows)}>
+        <SearchResults {...props} search={search} />
+        <button type="button" class="link" onClick={() => setWantsFits(!wantsFits)}>
+          {wantsFits ? "Hide single fits" : "Plot single fits"}
+        </button>
+      </Panel>
+      {wantsFits && <ResultPlots {...props} />}
+    </>
+  );
+}
+
+function ResultPlots({ run, rows, open }: Props) {
   const results = useMemo(() => plottableColumns(run), [run]);
   const [result, setResult] = useState(results[0]);
   const [x, setX] = useState<Column>();
@@ -82,7 +100,7 @@ export function Plots({ run, rows, open }: Props) {
         </p>
       )}
       {hasMeans && !repetitions && (
-        <p class="soft">These are single calls. Clear the table's filter to see the means.</p>
+        <p class="soft">These are single calls. Clear the filter to see the means.</p>
       )}
       {means ? (
         <Means of={means} name={result.name} />
@@ -125,7 +143,7 @@ function CallCharts({
 export const filteredText = (run: Run, rows: readonly number[]): string | undefined =>
   rows === run.rows
     ? undefined
-    : `${number(rows.length)} of ${number(run.rows.length)} calls, by the table's filter`;
+    : `${number(rows.length)} of ${number(run.rows.length)} calls, by the filter`;
 
 const isHeatMap = ([x, second]: Axes): boolean => second !== undefined && isGrid(x, second);
 

@@ -1,6 +1,6 @@
 // Reads the table of a run into the JSON-compatible columns of its report.
 import { type Cell, type PageColumn, pageJson } from "@acme/protocol/dashboard";
-import { jsonText, type OpenTable, pythonText } from "@acme/runs";
+import { detailColumns, jsonText, type OpenTable, pythonText } from "@acme/runs";
 import { shortenMiddle } from "@acme/runtime/text";
 import { getOrInsert, groupBy, isWholeFloat, numberIn } from "@acme/runtime/values";
 import { reportLimits } from "./limits.js";
@@ -37,7 +37,11 @@ export class PageTable {
   }
 }
 
-export async function readPageTable({ table }: OpenTable): Promise<PageTable> {
+/** @param wholeColumns - the columns whose texts are not shortened */
+export async function readPageTable(
+  { table }: OpenTable,
+  wholeColumns: readonly string[] = [],
+): Promise<PageTable> {
   const { inputColumns, resultColumns } = table;
   const { columns: maxColumns, cellChars, errorChars } = reportLimits;
   const omittedColumns = new Set([
@@ -67,7 +71,8 @@ export async function readPageTable({ table }: OpenTable): Promise<PageTable> {
       const maxChars = name === "error" ? errorChars : cellChars;
       for (const cells of batch) {
         const cell = labels ? labels.add(cells[at]) : toCell(cells[at] ?? null);
-        const isLong = typeof cell === "string" && cell.length > maxChars;
+        const isLong =
+          typeof cell === "string" && cell.length > maxChars && !wholeColumns.includes(name);
         isShortened ||= isLong && name !== "error";
         values.push(isLong ? shortenMiddle(cell, maxChars) : cell);
       }
@@ -79,8 +84,9 @@ export async function readPageTable({ table }: OpenTable): Promise<PageTable> {
     isShortened && `Values of more than ${cellChars} characters are shortened.`,
   ];
   return new PageTable(
-    columns.map(({ name, values, labels }) => ({
+    columns.map(({ name, at, values, labels }) => ({
       name,
+      detail: detailColumns[at - (table.columns.length - detailColumns.length)],
       role: columnRole(name, values),
       values: labels?.disambiguate(values) ?? values,
     })),

@@ -13,7 +13,7 @@ import type { CallDispatcher } from "../dispatch/call-dispatcher.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { reportCommand } from "../report/advice.js";
-import { stackText } from "../report/failure-text.js";
+import { newsText, stackText } from "../report/failure-text.js";
 import { messageLimits } from "../report/limits.js";
 import type { MapReportBuilder } from "../report/run-report.js";
 import { shownArgumentsText } from "../report/shown-arguments.js";
@@ -168,7 +168,7 @@ function toFailedCall(failure: MapFailure, paths: RunPaths | undefined): FailedC
     index,
     atMs: Date.now(),
     attempt: failure.attempts,
-    error: `${error.name}: ${error.message}`.slice(0, messageLimits.newsChars),
+    error: newsText(error),
     traceback: shortenMiddle(stackText(error), messageLimits.newsChars),
     inputs: shownArgumentsText(failure),
     worker,

@@ -7,6 +7,7 @@ import { inspectFile } from "@acme/hdf5";
 import {
   type CallState,
   type ContainerFields,
+  type FailedEntry,
   fieldsIn,
   findRun,
   findRunToRead,
@@ -16,6 +17,7 @@ import {
   holdsSeveral,
   otherTaskId,
   ownerOf,
+  parseCategories,
   plainEntries,
   RunParts,
   RunState,
@@ -30,7 +32,7 @@ import type { Frontend } from "@acme/runtime/text";
 import { warningsLogHint } from "../report/advice.js";
 import { makeCallsFormatter } from "../report/call-names.js";
 import { CallUsages } from "../report/call-usages.js";
-import { parseCategories, WarnedCalls } from "../report/warned-calls.js";
+import { WarnedCalls } from "../report/warned-calls.js";
 import { storedAdvice } from "../rerun/stored-requests.js";
 import { findOtherAuthor } from "./run-author.js";
 import { storedArrayIndices } from "./script-run.js";
@@ -118,6 +120,8 @@ export interface RunDescription {
     /** Index of `--array`, in a run of `acme sbatch`. */
     readonly arrayIndex?: number;
     readonly error: string;
+    /** The errors that led to it, one per line; absent if there are none. */
+    readonly cause?: string;
   }[];
   /** Path of the file with the arguments and stack traces of failed calls; null if there is none. */
   readonly failuresFile: string | null;
@@ -166,7 +170,7 @@ export async function describeCalls(
   const indices = await storedArrayIndices(storedRun);
   const identifyCall = makeCallIdentifier(storedRun, indices);
   const failures = callStates.flatMap(({ failure }, at) =>
-    failure ? { ...identifyCall(at), error: failure.error } : [],
+    failure ? { ...identifyCall(at), ...errorFields(failure) } : [],
   );
   const endedCount = results.length + failures.length;
   const warned = warnedCalls(callStates, storedRun);
@@ -227,6 +231,8 @@ export async function describeCalls(
     warnings: [...warningsOf(run), ...warnedLines(counts, storedRun, frontend)],
   };
 }
+
+const errorFields = ({ error, cause }: FailedEntry) => ({ error, ...(cause && { cause }) });
 
 /** Returns a function that gives the fields which identify the call at a position. */
 const makeCallIdentifier =
