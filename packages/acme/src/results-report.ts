@@ -364,8 +364,8 @@ function separateFilesText(
   runArgs: string,
 ): string {
   if (fields?.leftOut.length) {
-    const missingFields = namesText(fields.leftOut);
-    return `the container lacks ${missingFields} of the results: readResults() reads all from the folder\n`;
+    const missingFields = fields.leftOutText ?? `${namesText(fields.leftOut)} of the results`;
+    return `the container lacks ${missingFields}: readResults() reads all from the folder\n`;
   }
   if (notHdf5 === 0 || fields !== null) return "";
   const hint =

@@ -116,6 +116,13 @@ export {
   readPickledNotes,
 } from "./values/pickled-fields.js";
 export {
+  type Frame,
+  type FrameColumn,
+  type FramePart,
+  type FrameValues,
+  readPickledFrames,
+} from "./values/pickled-frames.js";
+export {
   PythonObject,
   readPython,
   readPythonException,

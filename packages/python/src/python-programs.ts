@@ -15,6 +15,7 @@ export type PythonTextName =
   | "aside"
   | "calls"
   | "fields"
+  | "frames"
   | "guard"
   | "hollow"
   | "keywords"
@@ -131,7 +132,7 @@ export const keywordsExpression = (): string => programExpression("keywords", "b
 /** Returns an expression for the function that converts a result to its stored or returned form. */
 const resultExpression = (): string =>
   `__import__('functools').partial(${programExpression("fields", "with_fields")}, ` +
-  `${programExpression("results", "stored")})`;
+  `${programExpression("results", "stored")}, ${programExpression("frames", "frame_of")})`;
 
 /** A function defined by source text. */
 export interface PythonSource {

@@ -2,7 +2,8 @@
 
 The fields (the "outline") are stored next to the complete value, because a pickle cannot be read
 without its classes and lacks even a named tuple's field names. They are followed by "notes" for the
-table, which give other scalars, such as a ``Decimal``, as numbers or text.
+table, which give other scalars, such as a ``Decimal``, as numbers or text, and by the
+columns of the result's data frames, for the container.
 """
 
 from __future__ import annotations
@@ -29,19 +30,27 @@ TEXT_MAX = 16_384
 #: The prefixes by which ``pickled-fields.ts`` recognizes the blocks.
 SIGNATURE = b"acme fields 1\n"
 NOTES_SIGNATURE = b"acme notes 1\n"
+FRAMES_SIGNATURE = b"acme frames 1\n"
+#: A block's length has 32 bits, and the client reads a pickle in one piece.
+FRAMES_BYTES = 2**29
 #: A dict with more non-string keys than this counts as data, such as a histogram.
 OTHER_KEYS_MAX = 100
+#: How many entries of a result's collections are searched for frames.
+FRAME_SEARCH_MAX = 10_000
 #: Floats represent every integer up to this exactly.
 EXACT_INTEGERS = 2**53
 #: The placeholder for a value that cannot be a column.
 OTHER = ...
+_SCALARS = frozenset({type(None), bool, int, float, str})
 
 
-def with_fields(stored: Callable[[Any, str], Any], value: Any, form: str) -> tuple[str, Any]:
+def with_fields(
+    stored: Callable[[Any, str], Any], frame_of: Callable[[Any], Any], value: Any, form: str
+) -> tuple[str, Any]:
     """Calls ``stored`` (see ``results.py``), and adds the fields that its output would hide.
 
-    There are two extra kinds: ``named`` has a name for each dataset, and ``outputs`` is a tuple
-    that is stored as one value.
+    There are two extra kinds: ``named`` is a tuple of datasets, with their names if it has any,
+    and ``outputs`` is a tuple that is stored as one value. ``frame_of`` is that of ``frames.py``.
     """
     try:
         kind, content = stored(value, form)
@@ -50,15 +59,15 @@ def with_fields(stored: Callable[[Any, str], Any], value: Any, form: str) -> tup
     except Exception as error:
         raise TypeError(_unstorable_text(stored, value, error)) from None
     if kind == "pickle":
-        return kind, _pickle_with_fields(content, value)
+        has_container = form in ("datasets", "stacked")
+        return kind, _pickle_with_fields(content, value, frame_of if has_container else None)
     if kind == "typed" and isinstance(value, tuple) and form == "datasets":
         content[0].update(_member_types(value))
     if not isinstance(value, tuple) or form != "datasets" or kind == "typed":
         return kind, content
     if kind == "value":
         return "outputs", content
-    names = _names_of(value)
-    return (kind, content) if names is None else ("named", [names, content])
+    return "named", [_names_of(value) or [], content]
 
 
 def _unstorable_text(stored: Callable[[Any, str], Any], value: Any, error: Exception) -> str:
@@ -115,8 +124,8 @@ def _member_types(value: tuple[Any, ...]) -> dict[str, list[str]]:
     return {"columns": columns, "members": [type_of(member) for member in value]}
 
 
-def _pickle_with_fields(pickled: bytes, value: Any) -> bytes:
-    """Prepends the fields and notes to a pickle, as bytes that any unpickler discards."""
+def _pickle_with_fields(pickled: bytes, value: Any, frame_of: Callable[[Any], Any] | None) -> bytes:
+    """Prepends the fields, notes and frames to a pickle, as bytes that any unpickler discards."""
     blocks = []
     # The user's properties and mappings may raise. Store the result anyway.
     with contextlib.suppress(Exception):
@@ -125,10 +134,82 @@ def _pickle_with_fields(pickled: bytes, value: Any) -> bytes:
             blocks.append(SIGNATURE + pickle.dumps(fields, 4))
         if notes := list(_Notes().of(value, [], is_outlined=True)):
             blocks.append(NOTES_SIGNATURE + pickle.dumps(notes, 4))
+    with contextlib.suppress(Exception):
+        if frame_of is not None and (parts := _Frames(frame_of).parts_of(value)):
+            block = pickle.dumps(parts, 4)
+            blocks += [FRAMES_SIGNATURE + block] if len(block) <= FRAMES_BYTES else []
     if not blocks:
         return pickled
     dropped = (pickle.BINBYTES + struct.pack("<I", len(one)) + one + pickle.POP for one in blocks)
     return b"".join([pickled[:2], *dropped, memoryview(pickled)[2:]])
+
+
+class _Frames:
+    """Lists a result's data frames, and what is beside them; see ``FramePart`` in TypeScript."""
+
+    def __init__(self, frame_of: Callable[[Any], Any]) -> None:
+        self._frame_of = frame_of
+        self._room = FRAME_SEARCH_MAX
+        self._count = 0
+
+    def parts_of(self, value: Any) -> list[list[Any]]:
+        if "pandas" not in sys.modules and "polars" not in sys.modules:
+            return []
+        parts = self._of(value, [], is_readable=True)
+        if self._count == 0:
+            return []
+        return [
+            [place, kind, part if kind != "value" or _is_data(part) else _single(part)]
+            for place, kind, part in parts
+        ]
+
+    def _of(self, value: Any, path: list[str], is_readable: bool) -> list[list[Any]]:
+        """``is_readable`` says that only dicts lead to the value, so that the client finds it."""
+        place = path or ["result_0"]
+        if (frame := self._frame_of(value)) is not None:
+            self._count += 1
+            return [[place, "frame", frame]]
+        as_it_is = [] if is_readable else [[place, "value", value]]
+        if len(path) >= DEPTH_MAX or self._room <= 0:
+            return as_it_is
+        fields = _entries_of(value, is_whole=not path)
+        entries = _items_of(value, is_whole=not path) if fields is None else fields
+        if not entries:
+            return as_it_is
+        self._room -= len(entries)
+        count = self._count
+        parts = [] if fields is not None and not path else [[place, "opened", None]]
+        is_dict = fields is not None and type(value) is dict and set(map(type, value)) == {str}
+        for name, entry in entries.items():
+            parts += self._of(entry, [*path, str.__str__(name)], is_readable and is_dict)
+        is_one_value = fields is None or (is_readable and is_dict)
+        return as_it_is if is_one_value and self._count == count else parts
+
+
+def _items_of(value: Any, is_whole: bool) -> dict[str, Any] | None:
+    """Names the entries of a collection that is no record, if it may have frames."""
+    if not isinstance(value, (list, tuple, Mapping)) or len(value) > FIELDS_MAX:
+        return None
+    if _SCALARS.issuperset(map(type, value.values() if isinstance(value, Mapping) else value)):
+        return None
+    if not isinstance(value, Mapping):
+        return {f"result_{at}" if is_whole else str(at): one for at, one in enumerate(value)}
+    entries = {_label(key): entry for key, entry in value.items()}
+    return entries if len(entries) == len(value) else None
+
+
+def _is_data(value: Any, depth: int = 0) -> bool:
+    """Whether a value is a scalar, an array or a list of those, so that any pickler takes it."""
+    kind = type(value)
+    if kind in _SCALARS or kind in (datetime.datetime, datetime.date):
+        return True
+    if kind is dict and depth < DEPTH_MAX:
+        return all(_is_data(one, depth + 1) for one in value.items())
+    if kind in (list, tuple) and depth < DEPTH_MAX:
+        return all(_is_data(one, depth + 1) for one in value)
+    numpy: Any = sys.modules.get("numpy")
+    is_numpy = numpy and (kind is numpy.ndarray or isinstance(value, numpy.generic))
+    return bool(is_numpy) and value.dtype.kind in "biufcU"
 
 
 class _Notes:

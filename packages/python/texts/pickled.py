@@ -48,6 +48,7 @@ class Results:
         names = [str(name) for name in getattr(value, "_fields", ())]
         names = names if isinstance(value, tuple) and len(names) == len(members) else []
         types: dict[str, Any] = {}
+        original = _kind_of(value)
         if self._is_one_dataset(value, members):
             datasets = [self._dataset(members)]
             references = {id(value): _reference(0, value, datasets[0])}
@@ -55,6 +56,7 @@ class Results:
             if is_record and self._rank is None and datasets[0].dtype.kind != "c":
                 types["columns"] = names or [f"result_{at}" for at in range(len(value))]
             names = []
+            original = "scalar" if original == "scalar" else "array"
         else:
             datasets, references = self._outputs(members)
         recipe = _recipe(value, references)
@@ -66,7 +68,11 @@ class Results:
         types["recipe"] = binascii.b2a_base64(recipe, newline=False).decode()
         if self._rank is not None:
             datasets = [_fitted(datasets[0], self._rank), *datasets[1:]]
-        return [types, names, datasets]
+        else:
+            # JavaScript reads an empty list as one, not as an array of floats.
+            sources = members if original in ("list", "tuple") else [value]
+            datasets = [[] if _is_empty(one) else data for one, data in zip(sources, datasets)]
+        return [types, names, datasets, original]
 
     def _is_one_dataset(self, value: Any, members: list[Any]) -> bool:
         if self._rank is None:
@@ -132,6 +138,17 @@ class Results:
         except (TypeError, ValueError):
             pass
         raise self._rules.Unstorable
+
+
+def _kind_of(value: Any) -> str:
+    """See ``ReturnedKind`` in TypeScript."""
+    if isinstance(value, (list, tuple)):
+        return "list" if isinstance(value, list) else "tuple"
+    return "scalar" if isinstance(value, (str, numbers.Number)) else "array"
+
+
+def _is_empty(value: Any) -> bool:
+    return isinstance(value, (list, tuple)) and not value
 
 
 def _fitted(dataset: Any, rank: int) -> Any:

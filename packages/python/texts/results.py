@@ -17,7 +17,8 @@ _dicts = {dict, collections.OrderedDict, collections.Counter, collections.defaul
 def stored(value, form):
     """The kind and the value.
 
-    ``tuple``: one entry per dataset; ``value``: as it is; ``pickle``: what only Python knows.
+    ``list``: one entry per dataset; ``tuple``: a scalar as the only dataset; ``value``: as it is;
+    ``pickle``: what only Python knows.
     """
     if form == "nothing":
         return "value", None
@@ -44,13 +45,18 @@ def _datasets(value, is_stacked):
     if is_stacked:
         several = isinstance(value, (list, tuple))
         return "value", [_dataset(each) for each in value] if several else _dataset(value)
-    if isinstance(value, tuple):
-        return "tuple", [_dataset(each) for each in value]
-    if not isinstance(value, list):
-        return "tuple", [_dataset([value] if _is_scalar(value) else value)]
-    if all(map(_is_scalar, value)):
-        return "tuple", [_dataset(value)]
-    return "tuple", [_dataset(each) for each in value]
+    if isinstance(value, str):
+        return "value", str.__str__(value)
+    if _is_scalar(value):
+        return "tuple", [_dataset([value])]
+    if isinstance(value, tuple) or (isinstance(value, list) and not all(map(_is_scalar, value))):
+        return "list", [_output(each) for each in value]
+    return "value", _output(value)
+
+
+def _output(value):
+    """An empty list is no array of floats."""
+    return value if type(value) is list and not value else _dataset(value)
 
 
 @functools.lru_cache

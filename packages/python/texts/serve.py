@@ -32,6 +32,7 @@ from . import (
     context_reads,
     debugger,
     fields,
+    frames,
     generators,
     held,
     modules,
@@ -277,7 +278,7 @@ class Calls:
         else:
             stored = results.stored
         self._function = self.notebook or source.Function(None, spec)
-        with_fields = functools.partial(fields.with_fields, stored)
+        with_fields = functools.partial(fields.with_fields, stored, frames.frame_of)
         self._stored: Any = debugger.shown if self.is_attached else with_fields
 
     def failure(self, error: BaseException) -> dict[str, Any]:

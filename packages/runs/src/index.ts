@@ -119,7 +119,8 @@ export { jsonText } from "./inputs/json-text.js";
 export { decodeLabel } from "./inputs/labels.js";
 export { pythonText, pythonValueText } from "./inputs/python-text.js";
 export { packLimits, recordLimits, rerunLimits, resultLimits } from "./limits.js";
-export { callSeed } from "./records/call-seed.js";
+export type { ResultForm } from "./files/result-form.js";
+export { callSeed, runSeedOf } from "./records/call-seed.js";
 export type { CodeRecord } from "./records/code-records.js";
 export { FileRecord, type WatchedFiles } from "./records/file-record.js";
 export {

@@ -107,6 +107,8 @@ export const resultLimits = Object.freeze({
   /** Maximum size of one field as JSON, and of all strings and JSON, which are in memory at once. */
   jsonBytes: 2 ** 20,
   textBytes: 2 ** 28,
+  /** Maximum columns in all data frames of a run, whose descriptions are in memory at once. */
+  frameColumns: 500_000,
   /** Bytes of a list in a cell of the table. */
   cellBytes: 2 ** 14,
   /** Calls whose files are read in one turn of the event loop. */

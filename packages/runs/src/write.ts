@@ -40,6 +40,7 @@ export {
 } from "./files/result-files.js";
 export {
   fitsSlot,
+  markPythonOriginal,
   markPythonTuple,
   markPythonTypes,
   PickledResult,
@@ -50,6 +51,7 @@ export {
   resultDtype,
   resultLayout,
   tuple,
+  type ReturnedKind,
 } from "./files/result-values.js";
 export { assertSameRun, checkRunIdentity, type RunIdentity } from "./files/run-identity.js";
 export { copyArrayData } from "./files/stacked-arrays.js";

@@ -11,7 +11,7 @@ const notesSignature = Buffer.from("acme notes 1\n");
 /** Blocks follow the protocol's two bytes. Each has an opcode, a length, the data, and an opcode that drops it. */
 const [firstBlockAt, lengthAt, dataAt] = [2, 1, 5];
 
-function readBlock(pickle: Uint8Array, signature: Buffer): unknown {
+export function readBlock(pickle: Uint8Array, signature: Buffer): unknown {
   let bytes = Buffer.from(pickle.buffer, pickle.byteOffset, pickle.byteLength).subarray(
     firstBlockAt,
   );

@@ -53,6 +53,8 @@ export interface ContainerContent {
   readonly count: number;
   /** Maps positions to call numbers. Other lists here are indexed by position. */
   readonly calls: CallList;
+  /** Returns the seed that the run had when it computed a call. */
+  readonly runSeedAt: (position: number) => number;
   /** The numbers of the calls whose result files are outdated. */
   readonly outdated?: ReadonlySet<number> | undefined;
   readonly attributes: Attributes;

@@ -18,6 +18,7 @@ import {
   virtualDataset,
 } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
+import { seed31Of, seedOf } from "@acme/runtime/values";
 import { taskIdAt } from "../core/match-calls.js";
 import { OutputExistsError } from "../errors.js";
 import type { WrittenResult } from "../files/result-files.js";
@@ -30,8 +31,10 @@ import { storageLimits } from "../limits.js";
 import { version } from "../records/provenance.js";
 import type { RunFile } from "../records/run-file.js";
 import { buildMembers, type ContainerContent, type WrittenResults } from "./container-results.js";
-import { collectFields } from "./field-collector.js";
+import { type CollectedFields, collectFields } from "./field-collector.js";
 import { addFieldGroups } from "./field-groups.js";
+import { ownName } from "./fields.js";
+import { leftOutGroup, leftOutText } from "./left-out.js";
 
 /**
  * Writes the initial container of a run, whose links point to files that do not exist yet.
@@ -203,12 +206,8 @@ async function containerTree(
   members.set("completed", dataset(mask, { dimensions }));
   if (inputs.length > 0) members.set("inputs", inputsGroup(inputs, count, dimension));
   if (form !== "begun" && content.usages) members.set("usage", usageGroup(content, dimension));
-  const fieldAttributes = fields && {
-    result_fields: JSON.stringify(
-      addFieldGroups(members, fields.columns, { dimension, completed }),
-    ),
-    fields_left_out: JSON.stringify(fields.leftOut),
-  };
+  addCallColumns(members, content, dimension);
+  const fieldAttributes = fields && addFields(members, fields, content, { dimension, completed });
   const isComplete = !completed.includes(0);
   const completeMarker = isComplete ? { [completeAttribute]: 1n } : {};
   const location = holds
@@ -222,6 +221,47 @@ async function containerTree(
   });
   return { tree, isComplete };
 }
+
+/** Adds each call's seeds, and its number unless the dimension of the calls has that name. */
+function addCallColumns(
+  members: Map<string, Member>,
+  content: ContainerContent,
+  dimension: string,
+) {
+  const { count, calls, runSeedAt } = content;
+  const usedNames = new Set(members.keys());
+  const add = (name: string, data: Int32Array | Uint32Array) =>
+    members.set(ownName(name, usedNames), dataset(data, { dimensions: [dimension] }));
+  const ids = Int32Array.from({ length: count }, (_, at) => taskIdAt(calls, at));
+  if (dimension !== "call") add("call", ids);
+  add(
+    "seed",
+    Uint32Array.from(ids, (id, at) => seedOf(runSeedAt(at), id)),
+  );
+  add(
+    "seed31",
+    ids.map((id, at) => seed31Of(runSeedAt(at), id)),
+  );
+}
+
+/** @returns the container's attributes about the fields */
+function addFields(
+  members: Map<string, Member>,
+  { columns, leftOut }: CollectedFields,
+  { calls, paths }: ContainerContent,
+  axis: Parameters<typeof addFieldGroups>[2],
+): Attributes {
+  const attributes = {
+    result_fields: JSON.stringify(addFieldGroups(members, columns, axis)),
+    fields_left_out: JSON.stringify([...leftOut.keys()]),
+  };
+  if (leftOut.size === 0) return attributes;
+  const place = { calls, folder: paths.payloadName };
+  members.set(ownName("left_out", new Set(members.keys())), leftOutGroup(leftOut, place));
+  return { ...attributes, [leftOutAttribute]: leftOutText(leftOut, place) };
+}
+
+const leftOutAttribute = "acme_left_out";
 
 /** Builds the `usage` group, with NaN for values that were not measured. */
 function usageGroup({ usages, count, calls }: ContainerContent, dimension: string): GroupNode {
@@ -246,6 +286,8 @@ export interface ContainerFields {
   readonly stored: readonly string[];
   /** Fields that, for some or all calls, are only in the per-call files. */
   readonly leftOut: readonly string[];
+  /** Names the first of those fields, with their calls and files. */
+  readonly leftOutText?: string;
 }
 
 /** Reads a container's field lists. Undefined if no call returned an object, or the fields are not collected yet. */
@@ -254,7 +296,11 @@ export function fieldsIn(container: FileSummary | undefined): ContainerFields | 
     const text = container?.attributes.get(name);
     return typeof text === "string" ? (JSON.parse(text) as string[]) : undefined;
   });
-  return stored && leftOut && { stored, leftOut };
+  // The containers of earlier releases have only the names.
+  const text = container?.attributes.get(leftOutAttribute);
+  return (
+    stored && leftOut && { stored, leftOut, ...(typeof text === "string" && { leftOutText: text }) }
+  );
 }
 
 function linksText({ paths }: ContainerContent, hasView: boolean): string {

@@ -1,9 +1,10 @@
 // Collects the fields of object results into columns for the container (a run's combined HDF5 file). A cell
 // is one call's value in a column. Scalars and small arrays are kept in memory; for large arrays, only
 // their location is kept.
+import { basename } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { isStorableText, type NDArray, readDataset } from "@acme/hdf5";
-import { sizeOf } from "@acme/runtime/values";
+import { type GroupNode, isStorableText, type NDArray, readDataset } from "@acme/hdf5";
+import { getOrInsert, sizeOf } from "@acme/runtime/values";
 import type { WrittenResult } from "../files/result-files.js";
 import { separateOutputs } from "../files/result-names.js";
 import { hasStorableTexts } from "../files/result-values.js";
@@ -18,6 +19,8 @@ import { inspectStored, type StoredFile, storedFile } from "../files/stored-file
 import { isSmallJson } from "../inputs/arguments-text.js";
 import { resultLimits, storageLimits } from "../limits.js";
 import { fieldKey, onlyElement, type Scalar, toScalar } from "./fields.js";
+import { FrameStore } from "./frame-store.js";
+import type { LeftOut } from "./left-out.js";
 import {
   hasUnread,
   type ObjectFile,
@@ -32,7 +35,8 @@ export type Cell =
   | Scalar
   | { readonly json: string }
   | { readonly elements: ElementSource }
-  | { readonly texts: NDArray };
+  | { readonly texts: NDArray }
+  | { readonly frame: GroupNode };
 
 /** One field of all calls. */
 export interface FieldColumn {
@@ -44,8 +48,8 @@ export interface FieldColumn {
 /** The fields collected from all results of a run. */
 export interface CollectedFields {
   readonly columns: readonly FieldColumn[];
-  /** The names of fields that, for at least one call, are only in the per-call file. */
-  readonly leftOut: readonly string[];
+  /** The values that are only in the per-call files. */
+  readonly leftOut: LeftOut;
   /** Positions of the calls whose files are gone or damaged. */
   readonly lost: ReadonlySet<number>;
 }
@@ -175,7 +179,8 @@ class FieldCollector {
   calls = 0;
   readonly #copiesLarge: boolean;
   readonly #columns = new Map<string, FieldColumn>();
-  readonly #omitted = new Set<string>();
+  readonly #omitted = new Map<string, Map<number, string>>();
+  readonly #frames: FrameStore;
   readonly #lost = new Set<number>();
   #textBytesLeft: number = resultLimits.textBytes;
   #arrayBytesLeft: number = storageLimits.stackBytes;
@@ -183,6 +188,7 @@ class FieldCollector {
   #lastReread: { readonly of: object; readonly elements: ElementSource } | undefined;
 
   constructor(copiesLarge: boolean) {
+    this.#frames = new FrameStore(copiesLarge);
     this.#copiesLarge = copiesLarge;
   }
 
@@ -191,26 +197,54 @@ class FieldCollector {
     const columns = [...this.#columns.values()].filter(
       ({ path, cells }) => !this.#omitted.has(path.join(".")) || cells.some((c) => c !== undefined),
     );
-    return { columns, leftOut: [...this.#omitted], lost: this.#lost };
+    return { columns, leftOut: this.#omitted, lost: this.#lost };
   }
 
   add(at: number, files: readonly ObjectFile[]): void {
     this.calls += 1;
     let storedFields: StoredFields[];
     try {
-      storedFields = files.map((file) => readFields(file));
+      storedFields = files.map((file) => readFields(file, { withFrames: true }));
     } catch {
       this.#lost.add(at);
       return;
     }
     for (const [k, stored] of storedFields.entries()) {
+      const file = files[k] as ObjectFile;
+      const heldFrames = stored.frames.filter((one) => this.#addFrame(at, one, { file, stored }));
+      // The labelled values of a series are fields too. Its group has those that cannot be.
+      const isInSeries = (path: readonly string[]) =>
+        heldFrames.some((one) => one.isWhole || fieldKey(one.path) === fieldKey(path.slice(0, -1)));
       for (const [index, { path }] of stored.fields.entries()) {
-        const cell = this.#toCell(files[k] as ObjectFile, stored, index);
+        const cell = this.#toCell(file, stored, index);
         const column = cell === unstorable ? undefined : this.#getOrAddColumn(path);
         if (column !== undefined) column.cells[at] = cell as Cell | undefined;
-        else if (this.#omitted.size < resultLimits.fields) this.#omitted.add(path.join("."));
+        else if (!isInSeries(path)) this.#omit(path, at, file);
       }
     }
+  }
+
+  /** @returns whether the container will hold the frame */
+  #addFrame(
+    at: number,
+    { path, frame }: StoredFields["frames"][number],
+    source: Omit<FieldSource, "index">,
+  ): boolean {
+    const built = this.#frames.add(frame, source.file.path, source.stored.offsetOf);
+    const column = built && this.#getOrAddColumn(path);
+    if (built === undefined || column === undefined) {
+      this.#omit(path, at, source.file);
+      return false;
+    }
+    column.cells[at] = { frame: built.member };
+    for (const name of built.leftOut) this.#omit([...path, name], at, source.file);
+    return true;
+  }
+
+  #omit(path: readonly string[], at: number, file: ObjectFile): void {
+    const name = path.join(".");
+    if (!this.#omitted.has(name) && this.#omitted.size >= resultLimits.fields) return;
+    getOrInsert(this.#omitted, name, () => new Map()).set(at, basename(file.path));
   }
 
   /**
@@ -315,7 +349,9 @@ class FieldCollector {
   ): ElementSource {
     const read = (at: number, into: Uint8Array) => {
       if (this.#lastReread?.of !== arrayType) {
-        const array = tryAsArray(readFields(file, { readsAll: true }).fields[index]?.value);
+        const array = tryAsArray(
+          readFields(file, { readsAll: true, withFrames: true }).fields[index]?.value,
+        );
         this.#lastReread = {
           of: arrayType,
           elements: toElementSource(toFixedWidth(array as NDArray)),

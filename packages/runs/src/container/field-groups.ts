@@ -10,9 +10,8 @@ import {
   textWidth,
 } from "@acme/hdf5";
 import { type ElementSource, stackedElements, toFixedWidth } from "../files/stacked-arrays.js";
-import { resultLimits } from "../limits.js";
 import type { Cell, FieldColumn } from "./field-collector.js";
-import { fieldKey, fieldNames, reserveName } from "./fields.js";
+import { datasetName, fieldKey, fieldNames, reserveName } from "./fields.js";
 
 /** The calls of a container. */
 export interface CallAxis {
@@ -61,12 +60,6 @@ export function addFieldGroups(
   return [...results.keys()];
 }
 
-const datasetName = (path: readonly string[]): string =>
-  path
-    .join(".")
-    .slice(0, resultLimits.nameChars)
-    .replaceAll(/[/\p{Cc}\p{Cs}]|^\.?$/gu, "_");
-
 type Cells = readonly (Cell | undefined)[];
 
 function buildFieldMember(
@@ -111,6 +104,7 @@ function stackSources(slot: readonly number[], sources: readonly (ElementSource 
 }
 
 function buildCallMember(cell: Cell): Member {
+  if (typeof cell === "object" && "frame" in cell) return cell.frame;
   if (typeof cell === "object" && "texts" in cell) return dataset(cell.texts);
   const source = cellElements(cell);
   if (source)

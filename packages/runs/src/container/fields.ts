@@ -81,10 +81,25 @@ export function fieldNames(
 ): string[] {
   const keepsName = (path: Field["path"]) => path.length === 1 && nameOf(path) === path[0];
   const usedNames = new Set(paths.filter(keepsName).map(nameOf));
+  // The columns of a data frame may repeat a name, which only the first one keeps.
+  const unclaimed = new Set(usedNames);
   return paths.map((path) =>
-    keepsName(path) ? nameOf(path) : reserveName(nameOf(path), usedNames),
+    keepsName(path) && unclaimed.delete(nameOf(path))
+      ? nameOf(path)
+      : reserveName(nameOf(path), usedNames),
   );
 }
+
+/** Shortens a name, and replaces the characters that HDF5 or netCDF refuse in any text. */
+export const storableName = (name: string): string =>
+  name.slice(0, resultLimits.nameChars).replaceAll(/[\p{Cc}\p{Cs}]/gu, "_");
+
+export const datasetName = (path: readonly string[]): string =>
+  storableName(path.join(".")).replaceAll(/\/|^\.?$/g, "_");
+
+/** Reserves a name for something that acme adds. A user's name stays, and acme's gets a prefix. */
+export const ownName = (name: string, usedNames: Set<string>): string =>
+  reserveName(usedNames.has(name) ? `acme_${name}` : name, usedNames);
 
 /** Reserves and returns an unused name: `preferredName`, with `_2`, `_3`, … appended if necessary. */
 export function reserveName(preferredName: string, usedNames: Set<string>): string {

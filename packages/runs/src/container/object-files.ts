@@ -4,8 +4,11 @@
 import { asArray, type NDArray } from "@acme/hdf5";
 import {
   type FieldNote,
+  type Frame,
+  type FramePart,
   PythonObject,
   readPickledFields,
+  readPickledFrames,
   readPickledNotes,
   readPythonPickle,
 } from "@acme/python";
@@ -16,7 +19,7 @@ import type { WrittenResult } from "../files/result-files.js";
 import { separateOutputs } from "../files/result-names.js";
 import { readCheckedStart, type StoredFile, storedFile } from "../files/stored-files.js";
 import { resultLimits } from "../limits.js";
-import { type Field, flattenFields, isArrayView, onlyElement } from "./fields.js";
+import { type Field, fieldKey, flattenFields, isArrayView, onlyElement } from "./fields.js";
 
 /** A file with a value that HDF5 does not hold. */
 export interface ObjectFile extends StoredFile {
@@ -44,21 +47,37 @@ export function objectFiles(
 const contentOf = ({ content }: WrittenResult): Buffer | undefined =>
   content === undefined ? undefined : Buffer.from(content, "base64");
 
+interface StoredFrame {
+  readonly path: readonly string[];
+  readonly frame: Frame;
+  /** Whether it is the call's whole result. */
+  readonly isWhole: boolean;
+}
+
 /** The fields in one file. */
 export interface StoredFields {
   readonly fields: readonly Field[];
   readonly notes: readonly FieldNote[];
+  /** Only with the option `withFrames`. */
+  readonly frames: readonly StoredFrame[];
+  /** Returns where a view of the pickle starts in the file, or undefined for any other bytes. */
+  offsetOf(data: Uint8Array): number | undefined;
   /** Maps the placeholder buffers of unread arrays to their offsets in the file. */
   readonly unread: ReadonlyMap<ArrayBufferLike, number>;
 }
 
+interface ReadOptions {
+  readonly readsAll?: boolean;
+  readonly withFrames?: boolean;
+}
+
 /**
- * @param options - set `readsAll` to read large arrays too
+ * @param options - set `readsAll` to read large arrays too, and `withFrames` for data frames
  * @throws errors of the file system; other errors if the file is damaged
  */
 export function readFields(
   file: ObjectFile,
-  { readsAll = false }: { readonly readsAll?: boolean } = {},
+  { readsAll = false, withFrames = false }: ReadOptions = {},
 ): StoredFields {
   const { name, output } = file;
   const start = readCheckedStart(file);
@@ -71,7 +90,29 @@ export function readFields(
       path: field.path.length > 0 ? field.path : ["result_0"],
       value: unwrapZeroDimArray(field.value),
     }));
-  return { fields, notes: pickle ? readPickledNotes(pickle) : [], unread };
+  const parts = pickle && withFrames ? readPickledFrames(pickle) : [];
+  return {
+    fields: parts.length === 0 ? fields : fieldsBesideFrames(fields, parts),
+    frames: parts.flatMap(([path, kind, frame]) =>
+      kind === "frame" ? { path, frame, isWhole: parts.length === 1 && path[0] === "result_0" } : [],
+    ),
+    notes: pickle ? readPickledNotes(pickle) : [],
+    offsetOf: ({ buffer, byteOffset }) =>
+      pickle && buffer === pickle.buffer
+        ? start.origin + byteOffset - pickle.byteOffset
+        : undefined,
+    unread,
+  };
+}
+
+/** Removes the handles of frames and of the collections around them, and adds the other entries of those. */
+function fieldsBesideFrames(fields: readonly Field[], parts: readonly FramePart[]): Field[] {
+  const byKey = new Map(fields.map((field) => [fieldKey(field.path), field]));
+  for (const [path, kind, value] of parts) {
+    if (kind === "value") byKey.set(fieldKey(path), { path, value: unwrapZeroDimArray(value) });
+    else byKey.delete(fieldKey(path));
+  }
+  return [...byKey.values()];
 }
 
 /**

@@ -8,7 +8,6 @@ import { crc32 } from "node:zlib";
 import {
   dataset,
   encodeFile,
-  type FileSummary,
   file,
   type GroupNode,
   inspectFile,
@@ -28,7 +27,9 @@ import { ResultValueError } from "../errors.js";
 import { storageLimits } from "../limits.js";
 import { frameParts, locateFrames, readPart, readStart, tupleFrame } from "./frame-files.js";
 import { type ArrayHolder, HeldParts } from "./held-parts.js";
-import { isFileName, outputFile, payloadFile, separateOutputs } from "./result-names.js";
+import { type OutputInfo, outputAttributes, outputInfoIn } from "./output-attributes.js";
+import { formOf, type ResultForm } from "./result-form.js";
+import { outputFile, payloadFile } from "./result-names.js";
 import {
   getPythonTypes,
   isListOfRows,
@@ -70,6 +71,8 @@ export interface WrittenResult {
   readonly names?: readonly string[];
   /** The result's Python types, if the function was pickled by Python. */
   readonly types?: PythonTypes;
+  /** What the datasets do not tell about the value. */
+  readonly form?: ResultForm;
   /** True if the result was a list of equally long number lists, which became separate outputs. */
   readonly isRows?: boolean;
   /** The location of a packed result, whose files are stored consecutively in the pack. */
@@ -200,8 +203,9 @@ export class ResultFiles {
     const isRows = layout === null && isListOfRows(value);
     const names = pythonTupleNames(value) ?? [];
     const types = getPythonTypes(value);
+    const form = layout === null ? formOf(value, splitValue) : undefined;
     const putArrays = (apart: string[]) =>
-      this.#putArrays(index, splitValue, { isRows, apart, names, types });
+      this.#putArrays(index, splitValue, { isRows, apart, names, types, form });
     // Publish additional files before the main file, which refers to them and marks the call as done.
     return splitValue.others.size === 0
       ? putArrays([])
@@ -226,7 +230,7 @@ export class ResultFiles {
   #putArrays(
     index: number,
     { arrays: rawArrays }: StoredOutputs,
-    { isRows, apart, names, types }: OutputInfo & { readonly isRows: boolean },
+    { isRows, apart, names, types, form }: OutputInfo & { readonly isRows: boolean },
   ): Promise<void> {
     const { name } = this.#location;
     const file = payloadFile(name, index);
@@ -239,9 +243,10 @@ export class ResultFiles {
       ...(apart.length === 0 ? {} : { apart }),
       ...(names.length === 0 ? {} : { names }),
       ...(types && { types }),
+      ...(form && { form }),
       ...(small && apart.length === 0 ? { small: { host: this.#host, arrays: small } } : {}),
     };
-    const parts = resultParts(this.#location, index, outputs, { apart, names, types });
+    const parts = resultParts(this.#location, index, outputs, { apart, names, types, form });
     return this.#add({ name: file, contents }, parts);
   }
 
@@ -326,21 +331,6 @@ interface Pattern {
 /** The most recently used pattern for each run on this thread. */
 const patterns = new WeakMap<ResultOrigin, Pattern>();
 
-/** The information about a result's outputs that is stored in its attributes. */
-type OutputInfo = Required<Pick<WrittenResult, "apart" | "names">> & {
-  readonly types: PythonTypes | undefined;
-};
-
-/** Converts output information to HDF5 attributes. */
-export const outputAttributes = ({ apart, names = [], types }: Partial<OutputInfo>) => ({
-  ...separateOutputs(apart),
-  ...(names.length === 0 ? {} : { [namesAttribute]: JSON.stringify(names) }),
-  ...(types && { [typesAttribute]: JSON.stringify(types) }),
-});
-
-const namesAttribute = "output_names";
-const typesAttribute = "python_types";
-
 /**
  * @param outputs - the arrays by output index; undefined for outputs in separate files
  * @throws Hdf5Error for values that HDF5 cannot hold
@@ -357,7 +347,7 @@ function resultParts(
     info.apart.length === 0 && arrays.every(({ data }) => ArrayBuffer.isView(data));
   if (!canUsePattern) return encodeFile(resultTree(location, index, outputs, info));
   const arrayTypes = arrays.map(({ dtype, shape }) => `${dtype}[${shape}]`);
-  const kind = [...arrayTypes, ...info.names, info.types?.recipe].join();
+  const kind = [...arrayTypes, ...info.names, info.types?.recipe, JSON.stringify(info.form)].join();
   let pattern = patterns.get(origin);
   if (pattern?.kind !== kind) {
     pattern = { kind, stencil: new Stencil(resultTree(location, index, arrays, info)) };
@@ -401,8 +391,6 @@ export async function describeResult(
   if (summary === undefined || (summary.attributes.get("run_id") ?? runId) !== runId)
     return undefined;
   const codeHash = summary.attributes.get("code_hash");
-  const names = summary.attributes.get(namesAttribute);
-  const types = summary.attributes.get(typesAttribute);
   return {
     file,
     bytes: summary.bytes,
@@ -411,18 +399,8 @@ export async function describeResult(
       summary.datasets.map(({ shape, dtype, textType }) => ({ shape, dtype: dtype ?? textType })),
     ),
     ...(typeof codeHash === "string" ? { codeHash } : {}),
-    ...separateFilesIn(summary),
-    ...(typeof names === "string" ? { names: JSON.parse(names) } : {}),
-    ...(typeof types === "string" ? { types: JSON.parse(types) } : {}),
+    ...outputInfoIn(summary),
   };
-}
-
-/** Reads the names of a result's additional files from its attributes. */
-function separateFilesIn({ attributes }: FileSummary): Pick<WrittenResult, "apart"> {
-  const outputEntries = [...attributes].filter(([name]) => /^result_\d+$/.test(name));
-  // The file is untrusted, so reject paths, which could lead out of the folder.
-  const apart = outputEntries.map(([, file]) => file).filter(isFileName);
-  return apart.length === 0 ? {} : { apart };
 }
 
 function shapesAndDtype(

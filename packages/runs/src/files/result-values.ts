@@ -14,6 +14,7 @@ import {
 import { ArgumentError } from "@acme/protocol";
 import { renderWording, type Wording } from "@acme/runtime/text";
 import { isPlainObject, orElse } from "@acme/runtime/values";
+import { isArrayView } from "../container/fields.js";
 import { ResultShapeError, ResultValueError } from "../errors.js";
 
 const brand = Symbol.for("acme.tuple");
@@ -34,7 +35,7 @@ export function tuple<const T extends readonly unknown[]>(...results: T): T {
 }
 
 /** Whether a list was made by {@link tuple}, by any copy of this package. */
-const isTuple = (value: unknown): value is readonly unknown[] =>
+export const isTuple = (value: unknown): value is readonly unknown[] =>
   Array.isArray(value) && brand in value;
 
 const pythonTuple = Symbol.for("acme.pythonTuple");
@@ -70,6 +71,18 @@ export const markPythonTypes = <T extends object>(outputs: T, types: PythonTypes
 
 export const getPythonTypes = (value: unknown): PythonTypes | undefined =>
   Array.isArray(value) ? Reflect.get(value, pythonTypes) : undefined;
+
+/** What a function returned. The outputs of a `list` or `tuple` are its entries. */
+export type ReturnedKind = "scalar" | "array" | "list" | "tuple";
+
+const pythonKind = Symbol.for("acme.pythonKind");
+
+/** Notes what Python has made these outputs from. */
+export const markPythonOriginal = <T extends object>(outputs: T, kind: ReturnedKind): T =>
+  Object.defineProperty(outputs, pythonKind, { value: kind });
+
+export const pythonOriginal = (value: unknown): ReturnedKind | undefined =>
+  Array.isArray(value) ? Reflect.get(value, pythonKind) : undefined;
 
 /** The values of the `output` option for which acme writes result files. */
 export type FileOutputKind = "files" | "packed" | "single" | "serialized";
@@ -234,7 +247,10 @@ export interface StoredOutputs {
 export function storedOutputs(value: unknown, rules: ValueRules): StoredOutputs | undefined {
   const { index, layout } = rules;
   const outputs = splitOutputs(value, layout);
-  const arrays = outputs.map((output) => plainArray(output, index));
+  // An object with `data`, `shape` and further fields would lose those as an array.
+  const isRecord = (output: unknown) =>
+    layout === null && isPlainObject(output) && !isArrayView(output);
+  const arrays = outputs.map((one) => (isRecord(one) ? undefined : plainArray(one, index)));
   const others = new Map<number, unknown>();
   for (let k = 0; k < arrays.length; k++) if (arrays[k] === undefined) others.set(k, outputs[k]);
   if (others.size > 0 && !splitsIntoOutputs(value, outputs, arrays)) return undefined;
@@ -331,7 +347,7 @@ function splitOutputs(value: unknown, layout: ResultLayout | null): readonly unk
   return rank > 1 && isFlat(listShape) && value.every(isScalar) ? [value] : value;
 }
 
-function isScalar(value: unknown): boolean {
+export function isScalar(value: unknown): boolean {
   const type = typeof value;
   return type === "number" || type === "string" || type === "boolean" || type === "bigint";
 }

@@ -30,11 +30,23 @@ export function resultRecord(
   files: readonly Pieces[],
   codeHash = written.codeHash,
 ): NewRecord & Pick<ResultNotes, "apartBytes"> {
-  const { file, bytes, crc32, shapes, dtype, apart, names, types } = written;
+  const { file, bytes, crc32, shapes, dtype, apart, names, types, form } = written;
   const extraFiles = files.slice(1);
   const apartBytes = extraFiles.length === 0 ? undefined : extraFiles.map(totalBytes);
   const data = files.flat();
-  const notes = { file, bytes, crc32, shapes, dtype, apart, names, types, codeHash, apartBytes };
+  const notes = {
+    file,
+    bytes,
+    crc32,
+    shapes,
+    dtype,
+    apart,
+    names,
+    types,
+    form,
+    codeHash,
+    apartBytes,
+  };
   return {
     id,
     revision,

@@ -1,13 +1,20 @@
 // Tells which seed a call of a stored run had.
 import { seedOf } from "@acme/runtime/values";
+import type { ResultInfo } from "../core/plan-types.js";
 import type { RunFile } from "./run-file.js";
+
+type Revisions = Pick<ResultInfo, "revision" | "origin">;
+
+/** Returns the seed of the run that has computed a result. Without a result, it is the present one. */
+export function runSeedOf(run: RunFile, result?: Revisions): number {
+  const revision = result?.origin?.[0] ?? result?.revision ?? Number.POSITIVE_INFINITY;
+  return (run.earlierSeeds?.find(({ until }) => revision <= until) ?? run).seed ?? 0;
+}
 
 /**
  * Returns a call's `ACME_SEED`, an integer below 2^32.
  *
  * @param result - the call's result. Without one, this is the seed that the call gets when it runs
  */
-export function callSeed(run: RunFile, id: number, result?: { readonly revision: number }): number {
-  const earlier = result && run.earlierSeeds?.find(({ until }) => result.revision <= until);
-  return seedOf((earlier ?? run).seed ?? 0, id);
-}
+export const callSeed = (run: RunFile, id: number, result?: Revisions): number =>
+  seedOf(runSeedOf(run, result), id);

@@ -52,7 +52,7 @@ export interface DoneEntry
   extends CallMetadata,
     Pick<
       WrittenResult,
-      "file" | "bytes" | "crc32" | "shapes" | "dtype" | "apart" | "names" | "types"
+      "file" | "bytes" | "crc32" | "shapes" | "dtype" | "apart" | "names" | "types" | "form"
     > {
   readonly state: "done";
   readonly t: number;

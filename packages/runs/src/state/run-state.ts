@@ -428,7 +428,7 @@ export class RunState {
   }
 
   #toStoredResult(entry: DoneEntry, location: StoredResult["place"], folder: string): StoredResult {
-    const { file, bytes, crc32, shapes, dtype, apart, names, types, t: endedMs } = entry;
+    const { file, bytes, crc32, shapes, dtype, apart, names, types, form, t: endedMs } = entry;
     const revision = this.#revisionOf(entry);
     const codeHash = entry.code || this.#codeHashAt(revision);
     const written: WrittenResult = {
@@ -441,6 +441,7 @@ export class RunState {
       ...(apart && { apart }),
       ...(names && { names }),
       ...(types && { types }),
+      ...(form && { form }),
     };
     const { origin } = entry;
     return { written, revision, origin, codeHash, endedMs, place: location, folder, entry };

@@ -53,14 +53,14 @@ export class PythonValues {
   #resultOf(call: ResultPlace): ResultForPython {
     const { written, folder } = call.result as NonNullable<ResultPlace["result"]>;
     const file = storedFile(folder, written);
-    const { shapes, apart = [], types } = written;
+    const { shapes, apart = [], types, form } = written;
     const pickle = async () => {
       if (file.name.endsWith(".pickle")) {
         const start = readStart(file.path, file.part);
         return readPart(start, { at: 0, length: start.size });
       }
-      if (types === undefined)
-        return this.#pickleConverted(call.id, (shapes?.length ?? 1) + apart.length);
+      const isTuple = form ? form.of === "tuple" : (shapes?.length ?? 1) + apart.length !== 1;
+      if (types === undefined) return this.#pickleConverted(call.id, isTuple);
       const names = [...arrayShapes(written).keys()];
       const arrays = await readCallArrays(this.#state, call, names);
       const datasets = names.map((name) => arrays.get(name));
@@ -74,10 +74,10 @@ export class PythonValues {
   }
 
   /** Pickles the value that `readResults` returns, for results of programs, JavaScript and Python files. */
-  async #pickleConverted(id: number, outputCount: number): Promise<Uint8Array> {
+  async #pickleConverted(id: number, isTuple: boolean): Promise<Uint8Array> {
     this.#table ??= openTable(this.#state);
     const value = await readValue(this.#state, (await this.#table).table, id);
-    return toPickle(outputCount > 1 ? new PyTuple(value as never[]) : value);
+    return toPickle(isTuple ? new PyTuple(value as never[]) : value);
   }
 }
 

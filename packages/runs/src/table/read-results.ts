@@ -1,13 +1,13 @@
 // Implements `readResults`, which gives JavaScript a run's table as rows or text, and each call's value on
 // demand.
 
-import { asArray, type NDArray } from "@acme/hdf5";
 import { ArgumentError, checkOptions } from "@acme/protocol";
 import { withPlainNumbers } from "@acme/runtime/values";
-import { onlyElement } from "../container/fields.js";
 import { objectFiles } from "../container/object-files.js";
 import { NoResultError } from "../errors.js";
+import { type ResultForm, restoredOutput } from "../files/result-form.js";
 import { folderOf, type RunTarget, type WhichRun } from "../records/find-run.js";
+import { lastEarlierRevision } from "../records/migration.js";
 import { RunState, type StoredResult } from "../state/run-state.js";
 import { logReader } from "./call-logs.js";
 import { openTable } from "./open-table.js";
@@ -52,8 +52,9 @@ export interface RunResults<Fields extends object = Record<string, unknown>>
   /** @internal Describes the origin of the columns and the stacked output, for Python's `to_xarray()`. */
   pythonLayout(): Promise<PythonLayout>;
   /**
-   * Reads the return value of one call. A list of numbers is a typed array, a multidimensional array is `{ data, shape,
-   * dtype }`, and several outputs are a list. Objects are loaded by `readSerialized`, so read only folders you trust.
+   * Reads the return value of one call. A list of one or more numbers is a typed array, a multidimensional array
+   * is `{ data, shape, dtype }`, and several outputs are a list.
+   * Objects are loaded by `readSerialized`, so read only folders you trust.
    *
    * @param call - the `call` field of its row
    * @throws NoResultError if the result is missing or damaged; SerializedFileError
@@ -187,12 +188,11 @@ export async function readValue(state: RunState, table: TableRows, id: number): 
   const call = await finishedCall(state, requirePosition(state, id));
   const { written, folder } = call.result as StoredResult;
   const names = [...arrayShapes(written).keys()];
+  const form = written.form ?? impliedForm(state, table, call.result as StoredResult);
   const outputs = new Map<string, unknown>();
   try {
-    // As in ACME, a result that is one scalar is stored as an array of length one.
-    const isWrapped = state.storedRun.rules.layout === null && names.length === 1;
     for (const [name, array] of names.length > 0 ? await readCallArrays(state, call, names) : []) {
-      outputs.set(name, plainValue(array, isWrapped && table.isSingle(name)));
+      outputs.set(name, restoredOutput(array, Number(name.slice("result_".length)), form));
     }
   } catch (error) {
     throw new NoResultError(id, `${(error as Error).message}: run verify() for details`, error);
@@ -201,7 +201,19 @@ export async function readValue(state: RunState, table: TableRows, id: number): 
     outputs.set(file.output ?? "result_0", await readObject(file));
   }
   const values = Array.from(outputs.keys(), (_, k) => outputs.get(`result_${k}`));
-  return values.length === 1 ? values[0] : values;
+  return form.of === "list" || form.of === "tuple" ? values : values[0];
+}
+
+/** Returns the form of a result that has recorded none. */
+function impliedForm({ storedRun }: RunState, table: TableRows, result: StoredResult): ResultForm {
+  const { written, revision, origin, place, entry } = result;
+  if ((written.shapes?.length ?? 1) + (written.apart?.length ?? 0) !== 1) return { of: "tuple" };
+  if (storedRun.rules.layout !== null) return { of: "array" };
+  // Earlier releases recorded no forms, and the container has none. Only the other calls can tell then.
+  const isUnknown =
+    (origin?.[0] ?? revision) <= lastEarlierRevision(storedRun.run) ||
+    (place === "container" && entry === undefined);
+  return { of: isUnknown && !table.isSingle("result_0") ? "array" : "scalar" };
 }
 
 /** @throws NoResultError if no call has that number */
@@ -209,15 +221,4 @@ function requirePosition(state: RunState, id: number): number {
   const at = positionOf(state, id);
   if (at !== undefined) return at;
   throw new NoResultError(id, "the run has no such call; its table lists them in the column call");
-}
-
-/** Converts a stored array back to the form in which a function would return it. */
-function plainValue(array: NDArray, isSingle: boolean): unknown {
-  const { data, shape } = array;
-  const isText = !ArrayBuffer.isView(data);
-  const element = shape.length <= Number(isSingle) ? onlyElement(array) : undefined;
-  if (element !== undefined) return element;
-  if (shape.length === 1 && array.dtype === "bool") return Array.from(data as Uint8Array, Boolean);
-  if (shape.length === 1 && (isText || asArray(data).dtype === array.dtype)) return data;
-  return isText ? { ...array, dtype: "str" } : array;
 }

@@ -116,6 +116,7 @@ export class RunParts {
 async function hashValue(state: RunState, call: CallState): Promise<string> {
   const { written, folder } = call.result as StoredResult;
   const content = createHash("sha256").update(JSON.stringify([written.names, written.types]));
+  if (written.form) content.update(JSON.stringify(written.form));
   const addBytes = ({ buffer, byteOffset, byteLength }: ArrayBufferView) => {
     content.update(` ${byteLength} `);
     // One update takes less than 2 GiB.

@@ -15,6 +15,7 @@ import { RunFolderLinkError, RunFolderLostError, RunInUseError } from "../errors
 import { readFrames } from "../files/frame-files.js";
 import { storageLimits } from "../limits.js";
 import { isPackOf } from "../packs/pack-format.js";
+import { runSeedOf } from "../records/call-seed.js";
 import { reopenRun } from "../records/find-run.js";
 import { Journal } from "../records/journal.js";
 import { lacksFields } from "../records/migration.js";
@@ -86,6 +87,7 @@ export async function securedContent(
     kind: rules.kind ?? "files",
     count,
     calls: storedRun.calls,
+    runSeedAt: (at) => runSeedOf(storedRun.run, calls[at]?.result),
     outdated: idsWithOutdatedFiles(state, calls),
     attributes: {
       ...storedAttributes,

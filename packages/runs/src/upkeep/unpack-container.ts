@@ -15,7 +15,8 @@ import {
 } from "@acme/hdf5";
 import { totalBytes } from "@acme/runtime/values";
 import type { ContainerResults } from "../container/held-results.js";
-import { outputAttributes, type WrittenResult } from "../files/result-files.js";
+import { outputAttributes } from "../files/output-attributes.js";
+import type { WrittenResult } from "../files/result-files.js";
 import { type PackLocation, PackWriter } from "../packs/pack-writer.js";
 import { checksumPieces, resultRecord } from "../packs/packed-results.js";
 import { forEachFile } from "../records/run-paths.js";

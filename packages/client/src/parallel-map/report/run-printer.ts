@@ -224,23 +224,17 @@ export class RunPrinter {
   #printStorageNotes({ container, paths }: FinishedFolder, frontend?: Frontend): void {
     const { fallbacks, rows, fields, isPacked } = container;
     const { folder, payload } = paths;
-    const pickles = fallbacks.filter((file) => file.endsWith(".pickle"));
-    const files = fallbacks.filter((file) => !file.endsWith(".pickle"));
     const hasAllFields = fields?.leftOut.length === 0;
-    if (frontend === "python") {
-      const text = `the HDF5 file may lack parts of ${pluralize(fallbacks.length, "result")}`;
-      if (fallbacks.length > 0 && !hasAllFields) this.print(`${text}; .results has them in full`);
-      return;
+    const pickles = hasAllFields ? [] : fallbacks.filter((file) => file.endsWith(".pickle"));
+    if (container.path !== undefined && fallbacks.length > 0 && !hasAllFields) {
+      const shown = storageLimits.fileNamesShown;
+      const names = fields ? firstOf(fields.leftOut, ", ", shown) : "the objects";
+      const lacking = fields?.leftOutText ?? `${names} (in ${firstOf(fallbacks, ", ", shown)})`;
+      const text = `the container lacks ${lacking}`;
+      if (frontend === "python") this.print(`${text}; .results has the results in full`);
+      else this.print(`${text}; readResults reads the results in full`, "WARNING");
     }
-    if (files.length > 0 && !hasAllFields) {
-      const missingParts = fields
-        ? firstOf(fields.leftOut, ", ", storageLimits.fileNamesShown)
-        : "objects";
-      const readHint = isPacked
-        ? "readResults reads all from the packs beside it"
-        : `readSerialized reads all from the files beside it: ${firstOf(files, ", ", storageLimits.fileNamesShown)}`;
-      this.print(`the container lacks ${missingParts} of the results; ${readHint}`, "WARNING");
-    }
+    if (frontend === "python") return;
     if (rows !== undefined) this.print(matrixHint(rows, frontend));
     if (pickles.length === 0) return;
     const pickleText =

@@ -16,6 +16,7 @@ import {
   isSafeView,
   type LinkReason,
   linkResults,
+  runSeedOf,
   type WrittenResult,
 } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
@@ -67,6 +68,7 @@ export class SessionContainer {
       kind,
       count,
       calls,
+      runSeedAt: (at: number) => runSeedOf(run.storedRun.run, run.kept.get(at)),
       outdated,
       usages,
       attributes,

@@ -1,0 +1,46 @@
+// Says which values a container lacks, for which calls, and which files have them.
+import { dataset, type GroupNode, group } from "@acme/hdf5";
+import { firstOf } from "@acme/runtime";
+import { type CallList, taskIdAt } from "../core/match-calls.js";
+import { toFixedWidth } from "../files/stacked-arrays.js";
+import { storageLimits } from "../limits.js";
+import { storableName } from "./fields.js";
+
+/** For each field that is left out, the name of its file by the call's position. */
+export type LeftOut = ReadonlyMap<string, ReadonlyMap<number, string>>;
+
+interface Place {
+  readonly calls: CallList;
+  /** The folder of the files, relative to the container. */
+  readonly folder: string;
+}
+
+/** Builds a table with a row for each value. */
+export function leftOutGroup(leftOut: LeftOut, { calls, folder }: Place): GroupNode {
+  const rows = [...leftOut].flatMap(([field, files]) =>
+    Array.from(files, ([at, file]) => ({ field, at, file })),
+  );
+  const texts = (data: string[]) =>
+    dataset(toFixedWidth({ data, shape: [data.length], dtype: "str" }));
+  return group({
+    members: {
+      field: texts(rows.map(({ field }) => storableName(field))),
+      position: dataset(Int32Array.from(rows, ({ at }) => at)),
+      call: dataset(Int32Array.from(rows, ({ at }) => taskIdAt(calls, at))),
+      file: texts(rows.map(({ file }) => `${folder}/${file}`)),
+    },
+  });
+}
+
+/** Names the first fields, as in "model of calls 0, 1 (in f_payload/f_0.pickle, …)". */
+export function leftOutText(leftOut: LeftOut, { calls, folder }: Place): string {
+  const { fileNamesShown } = storageLimits;
+  const texts = Array.from(leftOut, ([field, files]) => {
+    const ids = Array.from(files.keys(), (at) => String(taskIdAt(calls, at)));
+    const names = new Set(files.values());
+    const [first] = names;
+    const owners = `${ids.length === 1 ? "call" : "calls"} ${firstOf(ids, ", ", fileNamesShown)}`;
+    return `${storableName(field)} of ${owners} (in ${folder}/${first}${names.size > 1 ? ", …" : ""})`;
+  });
+  return firstOf(texts, "; ", fileNamesShown);
+}

@@ -1,0 +1,63 @@
+// Notes what the datasets of a result do not tell about the value, such as that `["a"]` was a list, and
+// restores the value from both.
+import { asArray, type NDArray } from "@acme/hdf5";
+import { onlyElement } from "../container/fields.js";
+import {
+  isScalar,
+  isTuple,
+  pythonOriginal,
+  type StoredOutputs,
+  type ReturnedKind,
+} from "./result-values.js";
+
+/**
+ * Most results need no form: a single output with one element is then a scalar, and several outputs are a
+ * tuple.
+ */
+export interface ResultForm {
+  readonly of: ReturnedKind;
+  /** The outputs that were empty lists, which have no type of element. */
+  readonly empty?: readonly number[];
+  /** The outputs that were a bigint. Other 64-bit integers are read as numbers if they fit. */
+  readonly bigints?: readonly number[];
+}
+
+/** Returns the form of a result that is not stacked, or undefined if it needs none. */
+export function formOf(value: unknown, { arrays }: StoredOutputs): ResultForm | undefined {
+  if (typeof value !== "object" && typeof value !== "bigint") return undefined;
+  const of = pythonOriginal(value) ?? kindOf(value);
+  const isSplit = isTuple(value) || of === "list";
+  const outputs = isSplit ? (value as readonly unknown[]) : [value];
+  const where = (test: (output: unknown) => boolean) =>
+    outputs.flatMap((output, k) => (test(output) ? k : []));
+  const empty = where((output) => Array.isArray(output) && output.length === 0);
+  const bigints = where((output) => typeof output === "bigint");
+  const isAmbiguous = {
+    scalar: false,
+    array: arrays[0]?.shape.length === 1 && arrays[0].shape[0] === 1,
+    list: true,
+    tuple: outputs.length === 1,
+  }[of];
+  if (!isAmbiguous && empty.length + bigints.length === 0) return undefined;
+  return { of, ...(empty.length > 0 && { empty }), ...(bigints.length > 0 && { bigints }) };
+}
+
+function kindOf(value: unknown): ReturnedKind {
+  if (isTuple(value)) return "tuple";
+  if (Array.isArray(value)) return value.every(isScalar) ? "array" : "list";
+  return isScalar(value) ? "scalar" : "array";
+}
+
+/** Converts the array of output `k` back to the value that the function returned. */
+export function restoredOutput(array: NDArray, k: number, form: ResultForm): unknown {
+  const { data, shape } = array;
+  if (form.empty?.includes(k)) return [];
+  if (form.bigints?.includes(k)) return data[0];
+  const isText = !ArrayBuffer.isView(data);
+  // As in ACME, a result that is one scalar is stored as an array of length one.
+  const element = shape.length <= Number(form.of === "scalar") ? onlyElement(array) : undefined;
+  if (element !== undefined) return element;
+  if (shape.length === 1 && array.dtype === "bool") return Array.from(data as Uint8Array, Boolean);
+  if (shape.length === 1 && (isText || asArray(data).dtype === array.dtype)) return data;
+  return isText ? { ...array, dtype: "str" } : array;
+}
