@@ -120,7 +120,7 @@ export { decodeLabel } from "./inputs/labels.js";
 export { pythonText, pythonValueText } from "./inputs/python-text.js";
 export { packLimits, recordLimits, rerunLimits, resultLimits } from "./limits.js";
 export type { ResultForm } from "./files/result-form.js";
-export { callSeed, runSeedOf } from "./records/call-seed.js";
+export { runSeedOf } from "./records/call-seed.js";
 export type { CodeRecord } from "./records/code-records.js";
 export { FileRecord, type WatchedFiles } from "./records/file-record.js";
 export {
@@ -231,6 +231,12 @@ export { CallKills } from "./state/call-kills.js";
 export { FileSurvey, type HashFiles } from "./state/file-survey.js";
 export { ResultListing } from "./state/result-listing.js";
 export { type CallState, callsIn, RunState, type StoredResult } from "./state/run-state.js";
+export {
+  detailColumns,
+  isResultsTable,
+  namesAsInputs,
+  parseCategories,
+} from "./table/call-columns.js";
 export { logReader } from "./table/call-logs.js";
 export { columnNames } from "./table/column-names.js";
 export { type NumericArray, numericArrays } from "./table/numeric-arrays.js";
@@ -238,8 +244,8 @@ export { type OpenTable, openTable } from "./table/open-table.js";
 export { PythonValues, type ResultForPython } from "./table/python-values.js";
 export { type RunResults, readResults } from "./table/read-results.js";
 export { readSerialized } from "./table/read-serialized.js";
-export { isResultsTable, type TableFormat, unescaped } from "./table/results-table.js";
-export type { MapFields, ResultRow, TypedMap } from "./table/row-types.js";
+export type { TableFormat } from "./table/results-table.js";
+export type { CallDetails, MapFields, ResultRow, TypedMap } from "./table/row-types.js";
 export { currentRunParts, findRunToRead, RunParts } from "./table/run-parts.js";
 export type { RowSelection } from "./table/select-rows.js";
 export { acceptPlan } from "./upkeep/accept-plan.js";

@@ -1,12 +1,12 @@
 // Tells which seed a call of a stored run had.
-import { seedOf } from "@acme/runtime/values";
+import { seed31Of, seedOf } from "@acme/runtime/values";
 import type { ResultInfo } from "../core/plan-types.js";
 import type { RunFile } from "./run-file.js";
 
-type Revisions = Pick<ResultInfo, "revision" | "origin">;
+type Result = Pick<ResultInfo, "revision" | "origin">;
 
 /** Returns the seed of the run that has computed a result. Without a result, it is the present one. */
-export function runSeedOf(run: RunFile, result?: Revisions): number {
+export function runSeedOf(run: RunFile, result?: Result): number {
   const revision = result?.origin?.[0] ?? result?.revision ?? Number.POSITIVE_INFINITY;
   return (run.earlierSeeds?.find(({ until }) => revision <= until) ?? run).seed ?? 0;
 }
@@ -16,5 +16,9 @@ export function runSeedOf(run: RunFile, result?: Revisions): number {
  *
  * @param result - the call's result. Without one, this is the seed that the call gets when it runs
  */
-export const callSeed = (run: RunFile, id: number, result?: Revisions): number =>
+export const callSeed = (run: RunFile, id: number, result?: Result): number =>
   seedOf(runSeedOf(run, result), id);
+
+/** Like {@link callSeed}, for `ACME_SEED31`. */
+export const callSeed31 = (run: RunFile, id: number, result?: Result): number =>
+  seed31Of(runSeedOf(run, result), id);
