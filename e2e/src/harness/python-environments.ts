@@ -117,6 +117,7 @@ const shared = {
     ...["pydantic-settings", "sympy", "torch", "xarray"],
   ],
   containers: ["cloudpickle", "h5py", "numpy"],
+  frames: ["cloudpickle", "h5py", "polars", "scikit-learn", "statsmodels"],
   spark: ["pyspark"],
   dask: ["dask", "distributed", "cryptography"],
   "dask-jobqueue": ["dask-jobqueue", "dask", "distributed"],

@@ -3,7 +3,7 @@
 import { execa } from "execa";
 import { expect, it } from "vitest";
 import { repositoryRoot } from "../code-rules/repository.js";
-import { install, interpreterOfRelease } from "../harness/python-environments.js";
+import { install, installShared, interpreterOfRelease } from "../harness/python-environments.js";
 import { skipWithReason } from "../skip-with-reason.js";
 import { isSoak, itInSoak } from "../soak-mode.js";
 import { expectFrontTests } from "./front-tests.js";
@@ -18,6 +18,7 @@ it("gives each call a copy of the notebook's state", { timeout: 300_000 }, (cont
     pythonFor(context),
     "test_context",
     "test_language",
+    "test_stored_values",
     "test_surroundings",
     "test_table",
   ),
@@ -41,6 +42,12 @@ it("gives each call its own random numbers", { timeout: 300_000 }, (context) =>
 it("arranges results by their inputs", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_xarray.Quick"),
 );
+
+itInSoak("stores data frames for h5py and R", { timeout: 900_000 }, async (context) => {
+  await expectFrontTests(installShared("frames").python, "test_frames");
+  const { failed } = await execa("Rscript", ["-e", "library(hdf5r)"], { reject: false });
+  if (failed) skipWithReason(context, "only h5py has read them, since R with hdf5r is missing");
+});
 
 /** The whole class in the soak, and otherwise only these of its tests. */
 const onlyInCi = (testClass: string, ...tests: string[]): string[] =>

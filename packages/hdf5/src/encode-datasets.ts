@@ -11,7 +11,13 @@ import { elementBlocks, fillBytes } from "./elements.js";
 import { Hdf5Error } from "./errors.js";
 import type { FileContext } from "./file-context.js";
 import { COALESCE_BELOW_BYTES, GZIP_MAX_BYTES } from "./limits.js";
-import { Allocate, addAttributes, encodeFill, MessageType, ObjectHeader } from "./object-header.js";
+import {
+  Allocate,
+  addDatasetAttributes,
+  encodeFill,
+  MessageType,
+  ObjectHeader,
+} from "./object-header.js";
 import type { DatasetNode, RepeatedDatasetNode, StreamedDatasetNode } from "./tree.js";
 
 const LAYOUT_CONTIGUOUS = 1;
@@ -43,7 +49,7 @@ export function encodeDataset(node: DatasetNode, context: FileContext): number {
     header.addConstant(MessageType.fillValue, encodeFill(fill, Allocate.late));
     addContiguous(header, node, elements, context);
   }
-  addAttributes(header, node.attributes, context.heap);
+  addDatasetAttributes(header, node.attributes, context.heap);
   return appendWithDimensions(header, node.dimensions, context);
 }
 
@@ -158,7 +164,7 @@ export function encodeStreamedDataset(node: StreamedDatasetNode, context: FileCo
   const part = { length: bytes, blocks: node.blocks };
   const address = bytes === 0 ? UNDEFINED : context.body.appendElements([part]);
   header.add(MessageType.layout, contiguousLayout(address, bytes));
-  addAttributes(header, node.attributes, context.heap);
+  addDatasetAttributes(header, node.attributes, context.heap);
   return appendWithDimensions(header, node.dimensions, context);
 }
 

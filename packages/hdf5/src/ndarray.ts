@@ -319,8 +319,9 @@ function concatRows(rows: readonly NDArray[]): NDArray["data"] {
   if (!ArrayBuffer.isView(parts[0])) return (parts as readonly (readonly string[])[]).flat();
   const typed = parts as readonly TypedArray[];
   const length = typed.reduce((sum, part) => sum + part.length, 0);
-  const ArrayType = (typed[0] as TypedArray).constructor as new (length: number) => Float64Array;
-  const joined = new ArrayType(length);
+  // Not the row's own constructor, which for a Buffer is deprecated.
+  const { dtype } = nativeArray(typed[0] as TypedArray);
+  const joined = numericInfo(dtype).create(length) as Float64Array;
   let at = 0;
   for (const part of typed as readonly Float64Array[]) {
     joined.set(part, at);

@@ -25,6 +25,7 @@ export const MessageType = {
   groupInfo: 0x0a,
   filters: 0x0b,
   attribute: 0x0c,
+  attributeInfo: 0x15,
 } as const;
 
 /** Message flag: libhdf5 must never change this message. */
@@ -154,6 +155,24 @@ export function addAttributes(
       : array.data.length * itemBytes(array.dtype);
     header.addValues(MessageType.attribute, message, bytes, isNumbers);
   }
+}
+
+/** Version and flags, and no addresses for dense storage. */
+const compactAttributeInfo = Uint8Array.of(0, 0, ...new Uint8Array(16).fill(0xff));
+
+/**
+ * Like {@link addAttributes}, with the message without which libhdf5 counts no attributes, so that R lists
+ * none. Groups go without it: at a user's first edit, libhdf5 would move many attributes to dense storage,
+ * which `inspectFile` cannot read.
+ */
+export function addDatasetAttributes(
+  header: ObjectHeader,
+  attributes: Attributes,
+  heap: GlobalHeap,
+): void {
+  if (Object.keys(attributes).length > 0)
+    header.add(MessageType.attributeInfo, compactAttributeInfo);
+  addAttributes(header, attributes, heap);
 }
 
 function encodeAttribute(name: string, array: NDArray, heap: GlobalHeap): Uint8Array {

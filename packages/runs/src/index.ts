@@ -89,6 +89,7 @@ export {
   type StorePlace,
   type WrittenResult,
 } from "./files/result-files.js";
+export type { ResultForm } from "./files/result-form.js";
 export {
   checkDims,
   type FileOutputKind,
@@ -119,7 +120,6 @@ export { jsonText } from "./inputs/json-text.js";
 export { decodeLabel } from "./inputs/labels.js";
 export { pythonText, pythonValueText } from "./inputs/python-text.js";
 export { packLimits, recordLimits, rerunLimits, resultLimits } from "./limits.js";
-export type { ResultForm } from "./files/result-form.js";
 export { runSeedOf } from "./records/call-seed.js";
 export type { CodeRecord } from "./records/code-records.js";
 export { FileRecord, type WatchedFiles } from "./records/file-record.js";

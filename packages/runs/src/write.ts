@@ -47,11 +47,11 @@ export {
   type PythonTypes,
   type ResultLayout,
   type ResultShape,
+  type ReturnedKind,
   resultArrays,
   resultDtype,
   resultLayout,
   tuple,
-  type ReturnedKind,
 } from "./files/result-values.js";
 export { assertSameRun, checkRunIdentity, type RunIdentity } from "./files/run-identity.js";
 export { copyArrayData } from "./files/stacked-arrays.js";

@@ -6,8 +6,8 @@ import {
   markPythonTypes,
   PickledResult,
   type PythonTypes,
-  tuple,
   type ReturnedKind,
+  tuple,
 } from "@acme/runs/write";
 
 /**

@@ -12,6 +12,11 @@ export interface FrameValues {
   readonly length: number;
   /** Whether each text is a value in JSON. */
   readonly isJson?: boolean;
+  /** The type in the frame, such as `Int64` or `category`. For times, it is NumPy's. */
+  readonly dtype?: string;
+  /** The unit in which times are counted. Dates count from 1970, in UTC if they have a zone. */
+  readonly unit?: string;
+  readonly timeZone?: string | null;
 }
 
 /** @internal A column, or a level of the index. It has only a name and a label if it could not be converted. */
@@ -20,13 +25,8 @@ export interface FrameColumn extends Partial<FrameValues> {
   readonly name: string | null;
   /** The label in JSON. */
   readonly label: string;
-  /** The type in the frame, such as `Int64` or `category`. */
-  readonly dtype?: string;
   /** One byte per row, which is 1 for a missing value. */
   readonly missing?: Buffer;
-  /** The unit in which times are counted. Dates count from 1970, in UTC if they have a zone. */
-  readonly unit?: string;
-  readonly timeZone?: string | null;
   readonly categories?: FrameValues;
   readonly isOrdered?: boolean;
 }

@@ -33,12 +33,14 @@ export function frameGroup(
       leftOut.push(name);
       continue;
     }
-    const { missing, categories, length } = column;
+    const { label, missing, categories, isOrdered, length } = column;
     if (missing) masks.members.set(name, store({ elements: "bool", data: missing, length }, {}));
-    if (categories) levels.members.set(name, store(categories, {}));
+    if (categories) levels.members.set(name, store(categories, describeValues(categories)));
     const attributes = {
       order: int32(members.size),
-      ...describeColumn(column, name),
+      ...describeValues(column),
+      ...(!(label.startsWith('"') && column.name === name) && { label }),
+      ...(isOrdered && { ordered: int32(1) }),
       ...(missing && { missing: `${masks.name}/${name}` }),
       ...(categories && { categories: `${levels.name}/${name}` }),
     };
@@ -56,18 +58,12 @@ export function frameGroup(
 
 const int32 = (value: number) => asArray({ data: Int32Array.of(value), shape: [] });
 
-function describeColumn(column: FrameColumn, name: string): Attributes {
-  const { dtype = "object", label, unit, timeZone, isOrdered, isJson } = column;
-  const isNamedByLabel = label.startsWith('"') && column.name === name;
-  return {
-    dtype,
-    ...(!isNamedByLabel && { label }),
-    ...(unit && { unit }),
-    ...(timeZone && { time_zone: timeZone }),
-    ...(isOrdered && { ordered: int32(1) }),
-    ...(isJson && { encoding: "json" }),
-  };
-}
+const describeValues = ({ dtype = "object", unit, timeZone, isJson }: FrameValues): Attributes => ({
+  dtype,
+  ...(unit && { unit }),
+  ...(timeZone && { time_zone: timeZone }),
+  ...(isJson && { encoding: "json" }),
+});
 
 /** Names the levels of the index, and then the columns. A column keeps its name before a level does. */
 function columnNames({ index, columns }: Frame): string[] {

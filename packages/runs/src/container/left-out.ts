@@ -1,7 +1,7 @@
 // Says which values a container lacks, for which calls, and which files have them.
 import { dataset, type GroupNode, group } from "@acme/hdf5";
-import { firstOf } from "../core/plan-text.js";
 import { type CallList, taskIdAt } from "../core/match-calls.js";
+import { firstOf } from "../core/plan-text.js";
 import { toFixedWidth } from "../files/stacked-arrays.js";
 import { storageLimits } from "../limits.js";
 import { storableName } from "./fields.js";

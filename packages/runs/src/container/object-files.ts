@@ -94,7 +94,9 @@ export function readFields(
   return {
     fields: parts.length === 0 ? fields : fieldsBesideFrames(fields, parts),
     frames: parts.flatMap(([path, kind, frame]) =>
-      kind === "frame" ? { path, frame, isWhole: parts.length === 1 && path[0] === "result_0" } : [],
+      kind === "frame"
+        ? { path, frame, isWhole: parts.length === 1 && path[0] === "result_0" }
+        : [],
     ),
     notes: pickle ? readPickledNotes(pickle) : [],
     offsetOf: ({ buffer, byteOffset }) =>

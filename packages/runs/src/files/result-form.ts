@@ -6,8 +6,8 @@ import {
   isScalar,
   isTuple,
   pythonOriginal,
-  type StoredOutputs,
   type ReturnedKind,
+  type StoredOutputs,
 } from "./result-values.js";
 
 /**

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { file, inspectFile, writeFile } from "@acme/hdf5";
 import { readSerialized, resultLimits, tuple } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
+import { seedOf } from "@acme/runtime/values";
 import { expect, type TestContext, test } from "vitest";
 import { consolidate, tidy } from "../control/upkeep.js";
 import { runH5py } from "../fixtures/h5py.js";
@@ -112,6 +113,7 @@ test("a field that HDF5 cannot hold is named, and affects no other field", async
   expect((await describeRun(folder)).fields).toEqual({
     stored: ["loss", "result_1.loss"],
     leftOut: ["model", "seen", "self"],
+    leftOutText: expect.stringContaining("model of call 0 (in f_payload/f_0.msgpack); seen of"),
   });
   expect(groupsOf(context, container).results?.loss).toEqual(["float64", [3], [0.5, null, null]]);
 });
@@ -210,9 +212,21 @@ result = shown(f["result_0"]) if "result_0" in f else sum(f[f"comp_{i}/result_0"
   expect(runH5py(context, code, container)).toEqual(values);
 });
 
+test("each call has its seed, under another name if a dimension has that one", async (context) => {
+  const options = { seed: 7, resultShape: [null], resultDims: ["seed"] };
+  const { container } = await runHere([1, 2], options);
+  const code =
+    'f = h5py.File(paths[0]); result = [f[name][()].tolist() for name in ("seed", "call", "acme_seed")]';
+  expect(runH5py(context, code, container)).toEqual([
+    [0, 1],
+    [0, 1],
+    [seedOf(7, 0), seedOf(7, 1)],
+  ]);
+});
+
 test("a linked container has the small fields of objects, and names the large ones", async () => {
   const { folder } = await runHere([{ loss: 1, map: row(1) }], { container: "linked" });
-  expect((await describeRun(folder)).fields).toEqual({ stored: ["loss"], leftOut: ["map"] });
+  expect((await describeRun(folder)).fields).toMatchObject({ stored: ["loss"], leftOut: ["map"] });
   await consolidate(folder);
   expect((await describeRun(folder)).fields).toEqual({ stored: ["loss", "map"], leftOut: [] });
 });

@@ -185,7 +185,7 @@ test.for([
   expect(read(context, code, files)).toEqual([
     [1, 2, fill, 4],
     [true, true, false, true],
-    ["call", "completed", "inputs", "result_0", "usage"],
+    ["call", "completed", "inputs", "result_0", "seed", "seed31", "usage"],
   ]);
 });
 
@@ -291,7 +291,18 @@ test("a result that HDF5 cannot hold is stored as msgpack, for that call only", 
   expect(values).toEqual([{ b: 2, list: [1, "x"] }, null, table]);
   const code = `result = [sorted(f.keys()), f["completed"][()].tolist()]`;
   expect(read(context, code, files)).toEqual([
-    ["call", "comp_2", "completed", "inputs", "results", "results_present", "usage"],
+    [
+      "call",
+      "comp_2",
+      "completed",
+      "inputs",
+      "left_out",
+      "results",
+      "results_present",
+      "seed",
+      "seed31",
+      "usage",
+    ],
     [true, true, true, true],
   ]);
 });
