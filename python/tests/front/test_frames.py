@@ -167,7 +167,7 @@ class Frames(InFolder):
         for pack in (False, True):
             pmap = computed(values, pack=pack)
             paths = [f"results/result_0/comp_{at}" for at in range(len(values))]
-            self.assert_read(pmap.results_container, dict(zip(paths, values)))
+            self.assert_read(pmap.results_container, dict(zip(paths, values, strict=True)))
             pd.testing.assert_frame_equal(pmap.results[0], frame)
             self.assertTrue(pmap.results[3].equals(values[3]))
         with h5py.File(pmap.results_container) as file:

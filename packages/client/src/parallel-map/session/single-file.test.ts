@@ -98,7 +98,7 @@ test("per-call files stay until the last call finishes and the container is rebu
 with h5py.File(paths[0]) as f:
     result = [sorted(f.keys()), shown(f["comp_2/result_0"])]`;
   expect(runH5py(context, code, join(outputDir, "growing.h5"))).toEqual([
-    ["call", "comp_0", "comp_1", "comp_2", "completed", "inputs", "usage"],
+    ["call", "comp_0", "comp_1", "comp_2", "completed", "inputs", "seed", "seed31", "usage"],
     [3, 3, 3],
   ]);
 });
