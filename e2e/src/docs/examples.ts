@@ -142,10 +142,10 @@ export class ExampleFolder implements Disposable {
 
   /** A folder with a python3 that has h5py: Debian's belongs to its own. */
   #reader(context: SkippableContext, code: string): string {
-    // Debian's interpreter lacks the dependencies of acme_js.
-    if (code.includes("acme_js")) {
+    // Debian's interpreter lacks the dependencies of acme_js, and pandas.
+    if (/acme_js|pandas/.test(code)) {
       try {
-        return dirname(installShared("containers").python);
+        return dirname(installShared(code.includes("pandas") ? "frames" : "containers").python);
       } catch (error) {
         skipWithReason(context, "h5py cannot be installed here", error);
       }

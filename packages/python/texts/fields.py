@@ -131,16 +131,21 @@ def _pickle_with_fields(pickled: bytes, value: Any, frame_of: Callable[[Any], An
     with contextlib.suppress(Exception):
         fields = _Outline().of(value, 0)
         if type(fields) is dict:
-            blocks.append(SIGNATURE + pickle.dumps(fields, 4))
+            blocks.append((SIGNATURE, pickle.dumps(fields, 4)))
         if notes := list(_Notes().of(value, [], is_outlined=True)):
-            blocks.append(NOTES_SIGNATURE + pickle.dumps(notes, 4))
+            blocks.append((NOTES_SIGNATURE, pickle.dumps(notes, 4)))
     with contextlib.suppress(Exception):
         if frame_of is not None and (parts := _Frames(frame_of).parts_of(value)):
             block = pickle.dumps(parts, 4)
-            blocks += [FRAMES_SIGNATURE + block] if len(block) <= FRAMES_BYTES else []
+            # Frames may be large, so free this copy before the next is made.
+            parts.clear()
+            blocks += [(FRAMES_SIGNATURE, block)] if len(block) <= FRAMES_BYTES else []
     if not blocks:
         return pickled
-    dropped = (pickle.BINBYTES + struct.pack("<I", len(one)) + one + pickle.POP for one in blocks)
+    dropped: list[bytes] = []
+    for signature, block in blocks:
+        length = struct.pack("<I", len(signature) + len(block))
+        dropped += [pickle.BINBYTES, length, signature, block, pickle.POP]
     return b"".join([pickled[:2], *dropped, memoryview(pickled)[2:]])
 
 

@@ -10,6 +10,7 @@ import array
 import contextlib
 import datetime
 import json
+import math
 import numbers
 import os
 import sys
@@ -27,16 +28,18 @@ TYPE_CODES = {
     **{"uint8": "B", "uint16": "H", "uint32": "I", "uint64": "Q"},
 }
 NUMBER_TYPES = {*TYPE_CODES, "float16", "complex64", "complex128"}
+#: A larger frame would exceed ``FRAMES_BYTES`` in ``fields.py``, so no memory is spent on it.
+CELLS_MAX = 2**26
 #: How NumPy and R's bit64 write a missing time.
 NOT_A_TIME = -(2**63)
 
 
 def frame_of(value: Any) -> dict[str, Any] | None:
-    """Returns None unless the value is a data frame or series."""
+    """Returns None unless the value is a data frame or series that is not too large."""
     for library, convert in (("pandas", _pandas_frame), ("polars", _polars_frame)):
         module = sys.modules.get(library)
         for kind in ("DataFrame", "Series"):
-            if isinstance(value, getattr(module, kind, ())):
+            if isinstance(value, getattr(module, kind, ())) and math.prod(value.shape) <= CELLS_MAX:
                 return {"type": f"{library}.{kind}", **convert(module, value, kind == "Series")}
     return None
 

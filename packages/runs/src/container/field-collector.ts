@@ -5,6 +5,7 @@ import { basename } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type GroupNode, isStorableText, type NDArray, readDataset } from "@acme/hdf5";
 import { getOrInsert, sizeOf } from "@acme/runtime/values";
+import { onlyElement } from "../files/array-values.js";
 import type { WrittenResult } from "../files/result-files.js";
 import { separateOutputs } from "../files/result-names.js";
 import { hasStorableTexts } from "../files/result-values.js";
@@ -18,7 +19,7 @@ import {
 import { inspectStored, type StoredFile, storedFile } from "../files/stored-files.js";
 import { isSmallJson } from "../inputs/arguments-text.js";
 import { resultLimits, storageLimits } from "../limits.js";
-import { fieldKey, onlyElement, type Scalar, toScalar } from "./fields.js";
+import { fieldKey, type Scalar, toScalar } from "./fields.js";
 import { FrameStore } from "./frame-store.js";
 import type { LeftOut } from "./left-out.js";
 import {

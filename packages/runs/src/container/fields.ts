@@ -1,6 +1,6 @@
 // Flattens values into named fields, in the same way for a run's HDF5 container and its results table.
-import { convert, type NDArray } from "@acme/hdf5";
-import { isList, isPlainObject, temporalType } from "@acme/runtime/values";
+import { isPlainObject, temporalType } from "@acme/runtime/values";
+import { isArrayView } from "../files/array-values.js";
 import { rawNumber } from "../inputs/call-layout.js";
 import { resultLimits } from "../limits.js";
 
@@ -39,34 +39,12 @@ export function flattenFields(value: unknown, path: readonly string[] = []): Fie
 const isRecord = (value: unknown): value is Record<string, unknown> =>
   isPlainObject(value) && !isArrayView(value) && rawNumber(value) === undefined;
 
-const viewNames = new Set(["data", "shape", "dtype", "stride", "strides", "offset", "order"]);
-
-/**
- * Whether a value is an array given as `{ data, shape }`. A plain object with unrelated fields is not,
- * since they would be lost.
- */
-export function isArrayView(value: unknown): value is Pick<NDArray, "data" | "shape"> {
-  const { data, shape } = Object(value) as Partial<NDArray>;
-  if (!isList(data) || !isList(shape)) return false;
-  return !isPlainObject(value) || Object.keys(value).every((name) => viewNames.has(name));
-}
-
 /** @returns undefined unless the value is a single number, text, boolean or date */
 export function toScalar(value: unknown): Scalar | undefined {
   if (value instanceof Date) return value.toJSON() ?? undefined;
   if (temporalType(value) !== undefined) return String(value);
   const isScalar = ["number", "bigint", "boolean", "string"].includes(typeof value);
   return isScalar ? (value as Scalar) : rawNumber(value);
-}
-
-/** Returns the only element of an array. Undefined for any other size, and for a complex number. */
-export function onlyElement(array: NDArray): Scalar | undefined {
-  if (array.data.length !== 1) return undefined;
-  const [element] = (array.dtype === "float16" ? convert(array, "float64") : array).data;
-  if (array.dtype === "bool") return element === 1;
-  // Python's whole numbers are stored as int64.
-  const isSafe = typeof element === "bigint" && Number.isSafeInteger(Number(element));
-  return isSafe ? Number(element) : element;
 }
 
 /**

@@ -14,12 +14,13 @@ import {
 } from "@acme/python";
 import { isPlainObject, orElse } from "@acme/runtime/values";
 import { decodeValue } from "@acme/serialize";
+import { isArrayView, onlyElement } from "../files/array-values.js";
 import { type FileStart, locateFrames, readPart, tupleFrame } from "../files/frame-files.js";
 import type { WrittenResult } from "../files/result-files.js";
 import { separateOutputs } from "../files/result-names.js";
 import { readCheckedStart, type StoredFile, storedFile } from "../files/stored-files.js";
 import { resultLimits } from "../limits.js";
-import { type Field, fieldKey, flattenFields, isArrayView, onlyElement } from "./fields.js";
+import { type Field, fieldKey, flattenFields } from "./fields.js";
 
 /** A file with a value that HDF5 does not hold. */
 export interface ObjectFile extends StoredFile {

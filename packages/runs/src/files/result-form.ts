@@ -1,7 +1,7 @@
 // Notes what the datasets of a result do not tell about the value, such as that `["a"]` was a list, and
 // restores the value from both.
 import { asArray, type NDArray } from "@acme/hdf5";
-import { onlyElement } from "../container/fields.js";
+import { onlyElement } from "./array-values.js";
 import {
   isScalar,
   isTuple,

@@ -14,8 +14,8 @@ import {
 import { ArgumentError } from "@acme/protocol";
 import { renderWording, type Wording } from "@acme/runtime/text";
 import { isPlainObject, orElse } from "@acme/runtime/values";
-import { isArrayView } from "../container/fields.js";
 import { ResultShapeError, ResultValueError } from "../errors.js";
+import { isArrayView } from "./array-values.js";
 
 const brand = Symbol.for("acme.tuple");
 
