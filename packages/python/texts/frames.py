@@ -39,7 +39,8 @@ def frame_of(value: Any) -> dict[str, Any] | None:
     for library, convert in (("pandas", _pandas_frame), ("polars", _polars_frame)):
         module = sys.modules.get(library)
         for kind in ("DataFrame", "Series"):
-            if isinstance(value, getattr(module, kind, ())) and math.prod(value.shape) <= CELLS_MAX:
+            is_frame = isinstance(value, getattr(module, kind, ()))
+            if is_frame and math.prod(value.shape) <= CELLS_MAX:
                 return {"type": f"{library}.{kind}", **convert(module, value, kind == "Series")}
     return None
 
