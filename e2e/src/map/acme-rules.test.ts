@@ -103,7 +103,7 @@ test.for([
     const outputDir = join(folder, String(debug));
     const place = output === "memory" ? {} : { outputDir };
     const pmap = new ParallelMap(f as (x: number) => unknown, [1, 2, 3]);
-    const given = await pmap.compute({ ...here(), ...place, ...rules, output, debug });
+    const given = await pmap.compute({ ...here(), ...place, ...rules, output, debug, seed: 7 });
     const text = JSON.stringify(given)?.replaceAll(outputDir, "");
     const container = pmap.resultsContainer;
     const inside = container === undefined ? {} : datasets(container);

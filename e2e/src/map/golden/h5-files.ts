@@ -68,7 +68,8 @@ function inFields([path, one]: [string, Described]): [string, Described] {
   return [path, { ...one, type: `text of ${width}` }];
 }
 
-const ours = /^\/(?:call|dim_\d+|completed|inputs|usage|result_0_lengths)(?:\/|$)/;
+const ours =
+  /^\/(?:call|dim_\d+|seed|seed31|left_out|completed|inputs|usage|result_0_lengths)(?:\/|$)/;
 
 /** Without the mask and what tells of the run itself, which ACME does not have. */
 export function withoutOurs(files: Files): Files {

@@ -66,8 +66,8 @@ for path in paths:
     result.append(found)`;
 
 test("values, table and container match those of a run with files", async (context) => {
-  const files = await runHere(everyKind);
-  const { folder, container } = await runHere(everyKind, packed);
+  const files = await runHere(everyKind, { seed: 7 });
+  const { folder, container } = await runHere(everyKind, { ...packed, seed: 7 });
   const table = async (path: string) => (await readResults(path)).rows();
   const wanted = await valuesIn(files.folder);
   expect(packsIn(folder)).toHaveLength(1);
