@@ -40,12 +40,14 @@ export {
 } from "./files/result-files.js";
 export {
   fitsSlot,
+  markPythonOriginal,
   markPythonTuple,
   markPythonTypes,
   PickledResult,
   type PythonTypes,
   type ResultLayout,
   type ResultShape,
+  type ReturnedKind,
   resultArrays,
   resultDtype,
   resultLayout,

@@ -1,6 +1,6 @@
 // Flattens values into named fields, in the same way for a run's HDF5 container and its results table.
-import { convert, type NDArray } from "@acme/hdf5";
-import { isList, isPlainObject, temporalType } from "@acme/runtime/values";
+import { isPlainObject, temporalType } from "@acme/runtime/values";
+import { isArrayView } from "../files/array-values.js";
 import { rawNumber } from "../inputs/call-layout.js";
 import { resultLimits } from "../limits.js";
 
@@ -39,34 +39,12 @@ export function flattenFields(value: unknown, path: readonly string[] = []): Fie
 const isRecord = (value: unknown): value is Record<string, unknown> =>
   isPlainObject(value) && !isArrayView(value) && rawNumber(value) === undefined;
 
-const viewNames = new Set(["data", "shape", "dtype", "stride", "strides", "offset", "order"]);
-
-/**
- * Whether a value is an array given as `{ data, shape }`. A plain object with unrelated fields is not,
- * since they would be lost.
- */
-export function isArrayView(value: unknown): value is Pick<NDArray, "data" | "shape"> {
-  const { data, shape } = Object(value) as Partial<NDArray>;
-  if (!isList(data) || !isList(shape)) return false;
-  return !isPlainObject(value) || Object.keys(value).every((name) => viewNames.has(name));
-}
-
 /** @returns undefined unless the value is a single number, text, boolean or date */
 export function toScalar(value: unknown): Scalar | undefined {
   if (value instanceof Date) return value.toJSON() ?? undefined;
   if (temporalType(value) !== undefined) return String(value);
   const isScalar = ["number", "bigint", "boolean", "string"].includes(typeof value);
   return isScalar ? (value as Scalar) : rawNumber(value);
-}
-
-/** Returns the only element of an array. Undefined for any other size, and for a complex number. */
-export function onlyElement(array: NDArray): Scalar | undefined {
-  if (array.data.length !== 1) return undefined;
-  const [element] = (array.dtype === "float16" ? convert(array, "float64") : array).data;
-  if (array.dtype === "bool") return element === 1;
-  // Python's whole numbers are stored as int64.
-  const isSafe = typeof element === "bigint" && Number.isSafeInteger(Number(element));
-  return isSafe ? Number(element) : element;
 }
 
 /**
@@ -81,10 +59,25 @@ export function fieldNames(
 ): string[] {
   const keepsName = (path: Field["path"]) => path.length === 1 && nameOf(path) === path[0];
   const usedNames = new Set(paths.filter(keepsName).map(nameOf));
+  // The columns of a data frame may repeat a name, which only the first one keeps.
+  const unclaimed = new Set(usedNames);
   return paths.map((path) =>
-    keepsName(path) ? nameOf(path) : reserveName(nameOf(path), usedNames),
+    keepsName(path) && unclaimed.delete(nameOf(path))
+      ? nameOf(path)
+      : reserveName(nameOf(path), usedNames),
   );
 }
+
+/** Shortens a name, and replaces the characters that HDF5 or netCDF refuse in any text. */
+export const storableName = (name: string): string =>
+  name.slice(0, resultLimits.nameChars).replaceAll(/[\p{Cc}\p{Cs}]/gu, "_");
+
+export const datasetName = (path: readonly string[]): string =>
+  storableName(path.join(".")).replaceAll(/\/|^\.?$/g, "_");
+
+/** Reserves a name for something that acme adds. A user's name stays, and acme's gets a prefix. */
+export const ownName = (name: string, usedNames: Set<string>): string =>
+  reserveName(usedNames.has(name) ? `acme_${name}` : name, usedNames);
 
 /** Reserves and returns an unused name: `preferredName`, with `_2`, `_3`, … appended if necessary. */
 export function reserveName(preferredName: string, usedNames: Set<string>): string {

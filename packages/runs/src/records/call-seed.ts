@@ -1,12 +1,14 @@
-// Tells which seeds a call of a stored run had.
+// Tells which seed a call of a stored run had.
 import { seed31Of, seedOf } from "@acme/runtime/values";
+import type { ResultInfo } from "../core/plan-types.js";
 import type { RunFile } from "./run-file.js";
 
-type Result = { readonly revision: number } | undefined;
+type Result = Pick<ResultInfo, "revision" | "origin">;
 
-function runSeed(run: RunFile, result: Result): number {
-  const earlier = result && run.earlierSeeds?.find(({ until }) => result.revision <= until);
-  return (earlier ?? run).seed ?? 0;
+/** Returns the seed of the run that has computed a result. Without a result, it is the present one. */
+export function runSeedOf(run: RunFile, result?: Result): number {
+  const revision = result?.origin?.[0] ?? result?.revision ?? Number.POSITIVE_INFINITY;
+  return (run.earlierSeeds?.find(({ until }) => revision <= until) ?? run).seed ?? 0;
 }
 
 /**
@@ -15,8 +17,8 @@ function runSeed(run: RunFile, result: Result): number {
  * @param result - the call's result. Without one, this is the seed that the call gets when it runs
  */
 export const callSeed = (run: RunFile, id: number, result?: Result): number =>
-  seedOf(runSeed(run, result), id);
+  seedOf(runSeedOf(run, result), id);
 
 /** Like {@link callSeed}, for `ACME_SEED31`. */
 export const callSeed31 = (run: RunFile, id: number, result?: Result): number =>
-  seed31Of(runSeed(run, result), id);
+  seed31Of(runSeedOf(run, result), id);
