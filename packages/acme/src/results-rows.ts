@@ -33,7 +33,8 @@ export async function printRows(
 }
 
 const guardedText = (columns: readonly string[]): string =>
-  `acme: WARNING: in ${columns.length === 1 ? "the column" : "the columns"} ${escapeControlChars(columns.join(", "))}, ` +
+  `acme: WARNING: in ${columns.length === 1 ? "the column" : "the columns"} ` +
+  `${escapeControlChars(columns.join(", "))}, ` +
   "text that a spreadsheet would run as a formula got a leading apostrophe; --table jsonl keeps it exact\n";
 
 async function print(texts: AsyncIterable<string> | Iterable<string>): Promise<void> {

@@ -157,7 +157,8 @@ class FilterParser {
     const isWord = numberIn(operands.at(-1)) !== undefined && /^[\p{L}"“]/u.test(word);
     if (isWord || unsupportedPattern.test(word)) return operands;
     throw new NotUnderstood(
-      `it is unclear whether ${word || next} belongs to the value of ${column.name}; use quotes, or join conditions with and`,
+      `it is unclear whether ${word || next} belongs to the value of ${column.name}; ` +
+        "use quotes, or join conditions with and",
     );
   }
 

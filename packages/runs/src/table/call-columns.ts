@@ -1,5 +1,5 @@
 // The columns that describe a call rather than its inputs or result: their names, and their cells.
-import { reserveName } from "../container/fields.js";
+import { ownName } from "../container/fields.js";
 import { callSeed, callSeed31 } from "../records/call-seed.js";
 import type { RunFile } from "../records/run-file.js";
 import type { CallState } from "../state/run-state.js";
@@ -12,14 +12,10 @@ export const statusColumns = [...requiredColumns, "cpu_seconds", "peak_bytes"] a
 /** Users' inputs and results often have these names, and keep them. */
 export const detailColumns = ["position", "seed", "seed31", "warnings"] as const;
 
-const prefixed = (name: string): string => `acme_${name}`;
-
 /** Names the detail columns of a table that has the given other columns. */
 export function detailNames(otherNames: readonly string[]): string[] {
   const usedNames = new Set(otherNames);
-  return detailColumns.map((name) =>
-    reserveName(usedNames.has(name) ? prefixed(name) : name, usedNames),
-  );
+  return detailColumns.map((name) => ownName(name, usedNames));
 }
 
 /** Whether a header is that of a results table, even if another program has added or reordered columns. */
@@ -34,12 +30,12 @@ export function namesAsInputs(header: readonly string[]): readonly string[] {
   const from = header.indexOf("peak_bytes") + 1;
   const hasDetails = detailColumns.every((name, k) => {
     const found = header[from + k] ?? "";
-    return found === name || found.startsWith(prefixed(name));
+    return found === name || found.startsWith(`acme_${name}`);
   });
   if (!hasDetails || !isResultsTable(header)) return header;
   const usedNames = new Set(header);
   return header.map((name, k) =>
-    name === detailColumns[k - from] ? reserveName(prefixed(name), usedNames) : name,
+    name === detailColumns[k - from] ? ownName(name, usedNames) : name,
   );
 }
 

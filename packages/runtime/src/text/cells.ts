@@ -32,7 +32,8 @@ export function roundedText(value: number): string {
 }
 
 /** Text that could be mistaken for a missing value, for several values or for another condition. */
-const needsQuotesPattern = /^$|^null$|^[\s"“]|\s$|[\t\r\n]|.[<>=≤≥≠]|\s(?:or|and)\s|^[^[({].*,|^,/is;
+const needsQuotesPattern =
+  /^$|^null$|^[\s"“]|\s$|[\t\r\n]|.[<>=≤≥≠]|\s(?:or|and)\s|^[^[({].*,|^,/is;
 
 /** Formats an input for a condition such as `model = forest`, which the report's filter can read back. */
 export const inputText = (cell: unknown): string =>

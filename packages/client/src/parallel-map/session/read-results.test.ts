@@ -65,7 +65,8 @@ test("a row has inputs, single results and how the call ended", async () => {
     },
   ]);
   expect(await textOf(folder)).toBe(
-    "call,lr,layers,seed,loss,test.f1,status,error,seconds,host,cpu_seconds,peak_bytes,position,acme_seed,seed31,warnings\n" +
+    "call,lr,layers,seed,loss,test.f1,status,error,seconds,host,cpu_seconds,peak_bytes," +
+      "position,acme_seed,seed31,warnings\n" +
       `0,0.1,"[8,4]",7,-0.5,1,done,,1.5,node7,,,${cellsOf(0)}\n` +
       `1,0.2,"[8,4]",7,,,failed,RangeError: diverged,0.25,node7,,,${cellsOf(1)}\n`,
   );
@@ -276,6 +277,7 @@ test("JSON lines preserve strings and large numbers", async () => {
   const { folder } = await runHere([{ t: "=1", big: 2n ** 60n, inf: -Infinity, nan: Number.NaN }]);
   expect((await textOf(folder, "jsonl")).replace(/"seed":\d+,"seed31":\d+,/, "")).toBe(
     '{"call":0,"x":0,"t":"=1","big":1152921504606846976,"inf":-1e999,"nan":null,' +
-      '"status":"done","error":null,"seconds":1.5,"host":"node7","cpu_seconds":null,"peak_bytes":null,"position":0,"warnings":null}\n',
+      '"status":"done","error":null,"seconds":1.5,"host":"node7","cpu_seconds":null,"peak_bytes":null,' +
+      '"position":0,"warnings":null}\n',
   );
 });
