@@ -66,8 +66,7 @@ const long = [
   "e2e/src/backend/contract.test.ts",
   "e2e/src/cli/connect.test.ts",
   "e2e/src/dashboard/{frames,page,page-calls}.test.ts",
-  "e2e/src/map/report-page.test.ts",
-  "e2e/src/map/report-arrays.test.ts",
+  "e2e/src/map/report-{arrays,causes,filter,page}.test.ts",
   "e2e/src/functions/newest-node.test.ts",
 ];
 
@@ -101,7 +100,7 @@ const soak = [
   "e2e/src/python/{conformance,crossing,module-edits}.test.ts",
   "e2e/src/rerun/{array-samples,javascript-edits,studies}.test.ts",
   "e2e/src/client/{forgotten-futures,no-idle-slots}.test.ts",
-  "e2e/src/map/{chaos,large-report,many-calls,million-rows,packed-many}.test.ts",
+  "e2e/src/map/{chaos,large-report,many-calls,million-rows,packed-many,report-search}.test.ts",
 ];
 
 /** What everybody does on SLURM, and one try of each other batch system. */

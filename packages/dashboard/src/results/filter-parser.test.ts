@@ -88,10 +88,15 @@ test.each([
   ["x = 7 or depth = 5", "or is not supported"],
   ["x = 7 || x = 8", "|| is not supported"],
   ["not x = 7", "not is not supported"],
-  ["x in (7, 8)", "in is not supported"],
+  ["x in (7, 8)", "x is a column"],
   ["model > 3", "cannot be ordered"],
   ["converged = 1", "converged is never 1"],
   ['model = "svm', "never"],
+  ["x < 1 h", "unclear whether h"],
+  ["converged", "converged is a column"],
+  ["!scale", "scale is a column"],
+  ["depth: 8", "depth is a column"],
+  ["-svm", "-svm is not supported"],
   ["= 3", "lacks the name"],
 ])("%s is not understood", (text, problem) => {
   expect(select(study, text)).toEqual({ rows: [], problem: expect.stringContaining(problem) });

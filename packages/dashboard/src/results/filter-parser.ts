@@ -40,8 +40,8 @@ const mirrored: Readonly<Record<string, Operator>> = { "<": ">", "<=": ">=", ">"
 const operatorPattern = /^\s*([<>=!]=|[<>=≤≥≠])\s*/;
 const wordPattern = /^(?:[^\s,<>=≤≥≠!]|!(?!=))+/;
 const quotedPattern = /^(?:"(?:[^"\\]|\\.)*"|“[^”]*”|'[^']*')(?=$|[\s,])/;
-/** The report ends a long list of inputs with an ellipsis. */
-const separatorPattern = /^(?:[\s,]|(?:and|&&?|…)(?=$|\s))+/i;
+/** The report ends a long list of inputs with an ellipsis, and puts `caused by` before a cause. */
+const separatorPattern = /^(?:[\s,]|(?:and|&&?|…|caused by)(?=$|\s))+/i;
 const alternativePattern = /^\s*(?:,\s*(?:or\s+)?|\sor\s+)/i;
 /** These would change the meaning of the filter, so searching for them as words would be a guess. */
 const unsupportedPattern = /^(?:or|not|in|is|between|like|contains|[|!~()]+)$/i;
@@ -92,18 +92,28 @@ class FilterParser {
   #word(): string {
     const quoted = this.#quoted();
     if (quoted !== undefined) return quoted;
+    // `converged`, `!scale` and `depth: 8` are meant as conditions.
+    const named = this.#columnAt(this.#rest.replace(/^[-!]/, ""), /^(?:$|[\s,:])/);
     const word = this.#take(wordPattern);
+    if (named !== undefined && !this.#isCell(word))
+      throw new NotUnderstood(
+        `${named.name} is a column: compare it with a value, or put it in quotes`,
+      );
     if (word === undefined) throw new NotUnderstood(`${this.#rest} lacks the name of a column`);
     if (operatorPattern.test(this.#rest))
       throw new NotUnderstood(
         `there is no column ${word}; to search for such text, put it in quotes`,
       );
     if (/^["“]/.test(word)) throw new NotUnderstood(`the quote in ${word} is not closed`);
-    if (unsupportedPattern.test(word))
+    if (unsupportedPattern.test(word) || /^[-!]\p{L}/u.test(word))
       throw new NotUnderstood(
         `${word} is not supported here; write x = 1, 2 or x != 1, or put it in quotes`,
       );
     return word;
+  }
+
+  #isCell(word = ""): boolean {
+    return this.#columns.some(({ texts }) => texts.has(word));
   }
 
   /** Finds the column whose name starts the text and is followed by `end`. */
@@ -152,9 +162,9 @@ class FilterParser {
     const [, next] = /^\s+(\S.*)/s.exec(this.#rest) ?? [];
     if (next === undefined || separatorPattern.test(next) || this.#startsComparison(next))
       return operands;
-    // A word may follow a number, but after text it could be the rest of a mistyped value.
+    // Another word could be the unit of a number, or the rest of a mistyped text.
     const [word = ""] = wordPattern.exec(next) ?? [];
-    const isWord = numberIn(operands.at(-1)) !== undefined && /^[\p{L}"“]/u.test(word);
+    const isWord = numberIn(operands.at(-1)) !== undefined && this.#isCell(word);
     if (isWord || unsupportedPattern.test(word)) return operands;
     throw new NotUnderstood(
       `it is unclear whether ${word || next} belongs to the value of ${column.name}; ` +

@@ -58,7 +58,7 @@ export function RowsTable({ run, selection: { rows, problem }, open }: Props) {
         <span class="soft" role="status">
           {to === 0
             ? problem === undefined
-              ? "No call matches"
+              ? "No call matches. Logs and the messages of warnings are not searched."
               : "No calls are shown until the filter is understood"
             : `${number(from + 1)}–${number(to)} of ${count(sorted.length, "call")}`}
         </span>
