@@ -9,22 +9,24 @@ import { getOrInsert } from "@acme/runtime/values";
 import { type PickleNode, pyCall, pyGlobal } from "./pickle/nodes.js";
 import { writePickle } from "./pickle/write-pickle.js";
 
-/** Names of the files in `texts/`, without suffix. */
-export type PythonTextName =
-  | "acme-python"
-  | "aside"
-  | "calls"
-  | "fields"
-  | "frames"
-  | "guard"
-  | "hollow"
-  | "keywords"
-  | "materialize"
-  | "results"
-  | "shuffle"
-  | "source"
-  | "tracebacks"
-  | "workers";
+/** The files in `texts/` that are sent as text. They import no other file of that package. */
+const textPaths = {
+  aside: "aside.py",
+  calls: "calls.py",
+  fields: "storing/fields.py",
+  frames: "storing/frames.py",
+  guard: "guard.py",
+  hollow: "hollow.py",
+  keywords: "serving/keywords.py",
+  materialize: "materialize.py",
+  results: "results.py",
+  shuffle: "shuffle.py",
+  source: "source.py",
+  tracebacks: "serving/tracebacks.py",
+  workers: "workers.py",
+} as const;
+
+export type PythonTextName = keyof typeof textPaths;
 
 const textCache = new Map<PythonTextName, string>();
 
@@ -38,7 +40,7 @@ const textCache = new Map<PythonTextName, string>();
  * ```
  */
 export function pythonText(name: PythonTextName): string {
-  return getOrInsert(textCache, name, () => readFileSync(textFile(`${name}.py`), "utf8"));
+  return getOrInsert(textCache, name, () => readFileSync(textFile(textPaths[name]), "utf8"));
 }
 
 /** What a Python process of acme is for; `acme-python.py` has the program of each role. */
@@ -51,9 +53,9 @@ export const pythonArguments = (role: PythonRole): string[] => [
 ];
 
 /** Locates a program relative to package.json, because this code may be bundled into another package. */
-const textFile = (name: string): URL => {
+const textFile = (path: string): URL => {
   const manifest = createRequire(import.meta.url).resolve("@acme/python/package.json");
-  return new URL(`texts/${name}`, pathToFileURL(manifest));
+  return new URL(`texts/${path}`, pathToFileURL(manifest));
 };
 
 /** Fields of dask's request `run`, by which a worker calls a function once. */

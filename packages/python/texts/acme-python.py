@@ -3,14 +3,15 @@
 The programs are imported, so that Python caches their bytecode.
 """
 
+import importlib
 import sys
 
 #: For each role: the module that serves requests, followed by the modules passed to it.
 ROLES = {
-    "calls": ["serve"],
-    "check": ["check"],
-    "dask-graphs": ["helper", "materialize", "hollow", "user_code"],
-    "outline": ["outline"],
+    "calls": ["serving.serve"],
+    "check": ["checking.check"],
+    "dask-graphs": ["helper", "materialize", "hollow", "importing.user_code"],
+    "outline": ["checking.outline"],
     "scheduler-functions": ["functions"],
 }
 
@@ -24,8 +25,10 @@ def main() -> None:
     package = sys.modules["_acme"] = type(sys)("_acme")
     package.__path__ = [folder]
     # Create the message channel (the wire) first: it redirects stdout before any import can print.
-    wire = __import__("_acme.wire").wire.Wire()
-    program, *others = (getattr(__import__("_acme." + one), one) for one in ROLES[sys.argv[1]])
+    from _acme.wire import Wire
+
+    wire = Wire()
+    program, *others = (importlib.import_module(f"_acme.{one}") for one in ROLES[sys.argv[1]])
     program.serve(wire, *others)
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from . import exceptions
-from .scored_failures import ScoredFailures
+from _acme.kernel import exceptions
+from _acme.kernel.scored_failures import ScoredFailures
 
 #: The columns that are not arguments. No parameter can have such a name.
 FUNCTION, CALLBACKS, ORDER = "(function)", "(callbacks)", "(order of keywords)"

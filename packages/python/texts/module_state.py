@@ -14,7 +14,7 @@ import types
 from collections.abc import Sequence
 from typing import Any
 
-from . import rebuild
+from _acme.pickling import rebuild
 
 ATTRIBUTE, ITEM, CELL = "attribute", "item", "cell"
 VALUE, RESULT = "value", "result"

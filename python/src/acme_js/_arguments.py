@@ -11,6 +11,7 @@ from collections.abc import Callable, Container, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from _acme.serving.keywords import signature_of
 from acme_js._errors import with_short_traceback
 
 #: The name and the values of one level of a pandas index.
@@ -132,12 +133,6 @@ def _as_list(values: Iterable[Any]) -> list[Any]:
         _refuse_above(RANGE_CALLS, _size_of(values), repr(values))
     return list(values)
 
-
-def signature_of(function: Callable[..., Any]) -> inspect.Signature:
-    from acme_js._programs import program
-
-    signature: inspect.Signature = program("keywords").signature_of(function)
-    return signature
 
 
 def parameters_of(function: Callable[..., Any]) -> Mapping[str, inspect.Parameter] | None:

@@ -6,10 +6,10 @@ import sys
 from collections.abc import Sequence
 from typing import Any
 
-from acme_js import _pool
-from acme_js._connection import Connection
 from acme_js._display import Display
 from acme_js._options import camel_case, refuse_unknown
+from acme_js._serve import _pool
+from acme_js._serve._connection import Connection
 
 #: The remaining positional parameters of ACME's functions, in order.
 _WAITING = ("n_workers_startup", "timeout", "interactive", "interactive_wait", "start_client")

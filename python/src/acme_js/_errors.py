@@ -50,7 +50,8 @@ def _short_traceback(error: Exception) -> list[str]:
     """Formats a traceback for IPython without this package's frames."""
     # The first frame is IPython's own.
     frames = traceback.extract_tb(error.__traceback__)[1:]
-    users = [one for one in frames if os.path.dirname(one.filename) != os.path.dirname(__file__)]
+    own = os.path.join(os.path.dirname(__file__), "")
+    users = [one for one in frames if not one.filename.startswith(own)]
     return [*map(str.rstrip, traceback.format_list(users)), f"{type(error).__name__}: {error}"]
 
 

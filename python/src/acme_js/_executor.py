@@ -23,7 +23,7 @@ from acme_js._errors import AcmeError
 from acme_js._options import checked_for_series
 
 if TYPE_CHECKING:
-    from acme_js._growing_maps import GrowingMaps
+    from acme_js._futures._growing_maps import GrowingMaps
 
 T = TypeVar("T")
 
@@ -61,7 +61,7 @@ class Executor(concurrent.futures.Executor):
     """``n_workers``, or else this machine's cores. dynesty submits so many calls at once."""
 
     def __init__(self, max_workers: int | None = None, **options: Any) -> None:
-        from acme_js._growing_maps import GrowingMaps
+        from acme_js._futures._growing_maps import GrowingMaps
 
         if max_workers is not None:
             if max_workers <= 0:

@@ -19,8 +19,10 @@ from typing import Any, NamedTuple
 
 import numpy
 
-from acme_js._map_fingerprints import MapFingerprints
-from acme_js._programs import definitions, generators, program
+from _acme.pickling import definitions
+from _acme.randomness import generators
+from _acme.randomness.draws import has_continued
+from acme_js._fingerprints._map_fingerprints import MapFingerprints
 
 #: The most generators inside objects that workers watch. Each is unpickled for every call.
 WATCHED_MAX = 32
@@ -135,7 +137,7 @@ def _follows(generator: Any, state: Any) -> bool:
     elif kind == "numpy.random.Generator" or now["bit_generator"] != "MT19937":
         # These have no seed(), but can be given the state of another stream.
         return bool(now["state"].get("inc") == state["state"].get("inc"))
-    return bool(program("draws").has_continued(numpy.random.MT19937(0), state, now))
+    return bool(has_continued(numpy.random.MT19937(0), state, now))
 
 
 def _shared(fingerprints: MapFingerprints, used: dict[int, Any]) -> dict[int, tuple[str, Any]]:

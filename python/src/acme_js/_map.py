@@ -11,22 +11,23 @@ import sys
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from acme_js import _clusters, _pool
+from acme_js import _clusters
 from acme_js._arguments import Calls, Column, parameters_of
 from acme_js._config import Config, config_of
-from acme_js._connection import Connection, Event
 from acme_js._display import Display, ResultPaths, in_notebook
 from acme_js._errors import AcmeError, warn
 from acme_js._options import OF_ACME, OF_CODE, OF_DETACH, OURS, checked, for_node, refuse_unknown
 from acme_js._report import Report
 from acme_js._run import Results, Run
+from acme_js._serve import _pool
+from acme_js._serve._connection import Connection, Event
 
 if TYPE_CHECKING:
     import pandas
     import xarray
 
     from acme_js._generators import Children
-    from acme_js._objects import PickledMap
+    from acme_js._pickling._objects import PickledMap
 
 #: Options that are ignored when no files are written, as in ACME.
 _OF_FILES = ("outputDir", "resultShape", "resultDtype", "cleanupThresholdDays")
@@ -279,7 +280,7 @@ class ParallelMap:
         self, calls: Calls, given: dict[str, Any], connection: Connection, is_here: bool = False
     ) -> PickledMap:
         from acme_js._generators import earlier_children, rewound
-        from acme_js._objects import PickledMap
+        from acme_js._pickling._objects import PickledMap
 
         place = self._place(given)
         folder = place.get("outputDir")
@@ -348,7 +349,7 @@ class ParallelMap:
                 request = {"op": op, "map": pickled.request, "options": options}
                 answer = connection.ask(request, display, on_value)
             except BaseException as error:
-                from acme_js._call_source import show_calls_as_python
+                from acme_js._debugging._call_source import show_calls_as_python
 
                 show_calls_as_python(error, self.func, self._name, calls)
                 # Adopt the run only if calls have ended. If the map was rejected, the folder holds
@@ -374,7 +375,7 @@ class ParallelMap:
     def _collect(self, events: list[Event], options: dict[str, Any]) -> Any:
         import numpy
 
-        from acme_js._values import Values
+        from acme_js._results._values import Values
 
         reader = Values()
         found = {event["position"]: reader.of(event) for event in events}
@@ -398,7 +399,7 @@ class ParallelMap:
     def _call_here(self, options: dict[str, Any], position: int | None) -> list[Any]:
         """Runs one call in isolation or, without a position, the selected calls as a loop."""
         __tracebackhide__ = True
-        from acme_js._here import LocalCalls
+        from acme_js._debugging._here import LocalCalls
 
         calls = self._calls if options.get("write_worker_results", True) else self._with_task_ids()
         seed = self._seed if options.get("seed") is None else options["seed"]

@@ -10,12 +10,12 @@ import os
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from acme_js import _pool
-from acme_js._connection import Connection, Event
 from acme_js._display import Display
 from acme_js._errors import warn
 from acme_js._options import OF_CODE, OF_DETACH, OURS, for_node, refuse_unknown
 from acme_js._report import Report
+from acme_js._serve import _pool
+from acme_js._serve._connection import Connection, Event
 
 if TYPE_CHECKING:
     import pandas
@@ -85,7 +85,7 @@ class Run:
         Its index is the position in ``results``. It needs pandas.
         """
         try:
-            from acme_js._table import frame_of
+            from acme_js._results._table import frame_of
         except ModuleNotFoundError:
             raise ModuleNotFoundError("table() needs pandas: install it", name="pandas") from None
         texts: list[str] = []
@@ -106,7 +106,7 @@ class Run:
         """
         if importlib.util.find_spec("xarray") is None:
             raise ModuleNotFoundError("to_xarray() needs xarray: install it", name="xarray")
-        from acme_js._xarray import Rows, dataset_of
+        from acme_js._results._xarray import Rows, dataset_of
 
         # The inputs and the results are separate requests, between which an update may move calls.
         run = Run(self.folder, self.name)
@@ -242,7 +242,7 @@ class Results:
             yield from values
 
     def _values(self, start: int, end: int, skip: Sequence[int] = ()) -> list[Any]:
-        from acme_js._values import Values
+        from acme_js._results._values import Values
 
         events: list[Event] = []
         self._run._read({"op": "values", "from": start, "to": end, "skip": skip}, events.append)

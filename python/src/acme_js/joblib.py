@@ -19,13 +19,14 @@ from typing import Any
 import joblib
 from joblib.parallel import FallbackToBackend, ParallelBackendBase, get_active_backend
 
-from acme_js import _clusters, _pool
+from acme_js import _clusters
 from acme_js._display import SeriesDisplay
 from acme_js._errors import warn
-from acme_js._joblib_folder import BlockFolder
-from acme_js._joblib_stored import StoredCalls
-from acme_js._joblib_streamed import IdleMaps, StreamedCalls
+from acme_js._joblib._folder import BlockFolder
+from acme_js._joblib._stored import StoredCalls
+from acme_js._joblib._streamed import IdleMaps, StreamedCalls
 from acme_js._options import OF_CODE, OF_SERIES, checked_for_series
+from acme_js._serve import _pool
 
 __all__ = ["AcmeBackend"]
 

@@ -25,9 +25,9 @@ sys.path.insert(0, str(HERE.parents[1] / "src"))
 from loop_outcomes import in_fork  # noqa: E402
 from pickled_entries import Graph  # noqa: E402
 
-from acme_js._caches import _CACHES  # noqa: E402
-from acme_js._fingerprint import Fingerprints  # noqa: E402
-from acme_js._libraries import ancestry  # noqa: E402
+from acme_js._fingerprints._caches import _CACHES  # noqa: E402
+from acme_js._fingerprints._fingerprint import Fingerprints  # noqa: E402
+from acme_js._fingerprints._libraries import ancestry  # noqa: E402
 
 #: By class, a pattern for the entries that cannot affect a result. It applies to subclasses too.
 IGNORED = {

@@ -13,8 +13,8 @@ from unittest import mock
 import numpy as np
 import pandas as pd
 
-from acme_js._fingerprint import Fingerprints
-from acme_js._programs import pickler
+from _acme.pickling import pickler
+from acme_js._fingerprints._fingerprint import Fingerprints
 
 CELL = """
 import dataclasses, enum, functools, re
@@ -50,7 +50,7 @@ def fit(x):
 
 PROGRAM = """
 import json, sys
-from acme_js._fingerprint import Fingerprints
+from acme_js._fingerprints._fingerprint import Fingerprints
 exec(compile(sys.argv[1], sys.argv[2], "exec"))
 print(json.dumps(Fingerprints().parts({"fit": fit})))
 """

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
-from acme_js._modules import UsersModules
-from acme_js._programs import FOLDER
+from _acme.importing.places import OWN_FOLDER
+from acme_js._program._modules import UsersModules
 
 FILES = {
     "model.py": "import sys, numpy, distutils\nsys.path.insert(0, 'lib')\nimport far, space.a.leaf",
@@ -27,7 +27,7 @@ def in_process(modules: UsersModules) -> list[Any]:
     function = {"text": "import model", "filename": "<pickled function>", "name": "f"}
     pickled = {"path": modules.folders, "searchPath": modules.search_path}
     request = {"oldest": [3, 9], "function": {**function, "pickled": pickled}}
-    command = [sys.executable, str(FOLDER / "acme-python.py"), "check"]
+    command = [sys.executable, f"{OWN_FOLDER}/acme-python.py", "check"]
     answer = subprocess.check_output(command, input=json.dumps(request), text=True)
     return [tuple(one) for one in json.loads(answer)["modules"]]
 

@@ -8,9 +8,9 @@ from unittest import mock
 
 import numpy as np
 
-from acme_js import _joblib_inputs
-from acme_js._fingerprint import Fingerprints
-from acme_js._joblib_inputs import YieldedCalls
+from acme_js._fingerprints._fingerprint import Fingerprints
+from acme_js._joblib import _inputs as _joblib_inputs
+from acme_js._joblib._inputs import YieldedCalls
 
 LENGTH = 10_000
 

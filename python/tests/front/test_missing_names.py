@@ -8,8 +8,8 @@ import pandas as pd
 from test_maps import setUpModule  # noqa: F401
 from test_surroundings import InNotebook
 
+from _acme.kernel.missing_names import names_involved
 from acme_js import MapError
-from acme_js._programs import program
 
 KERNEL = "tau trials data x zero name Table a In loading".split()
 #: Stands for any installed package that evaluates texts.
@@ -30,7 +30,7 @@ def blamed(*lines: str) -> list[str]:
         scope["f"]()
     except Exception as error:
         error.__traceback__ = error.__traceback__.tb_next
-        return program("missing_names").names_involved(error, KERNEL)
+        return names_involved(error, KERNEL)
     raise AssertionError("the code did not fail")
 
 

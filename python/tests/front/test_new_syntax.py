@@ -6,8 +6,8 @@ import unittest
 from test_maps import setUpModule  # noqa: F401
 from test_surroundings import InNotebook, write
 
+from _acme.pickling import definitions
 from acme_js import MapError
-from acme_js._programs import definitions
 
 
 class Cells(InNotebook):

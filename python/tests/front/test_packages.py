@@ -11,8 +11,8 @@ from unittest import mock
 from test_maps import setUpModule  # noqa: F401
 from test_surroundings import InNotebook
 
+from _acme.importing import search_path
 from acme_js import MapError
-from acme_js._programs import program
 
 
 def install(folder: str, **files: str) -> str:
@@ -31,7 +31,7 @@ class Order(unittest.TestCase):
     def merged(self, own: str, kernel: str) -> str:
         kinds = {**self.KINDS, "module": "inherited"}
         entries = [(one, kinds.get(one, "added")) for one in kernel.split()]
-        return " ".join(program("search_path").merged(own.split(), entries, self.KINDS.get))
+        return " ".join(search_path.merged(own.split(), entries, self.KINDS.get))
 
     def test_the_same_interpreter_gets_the_same_path(self) -> None:
         for kernel in "a module b std c env editable d", "env module std editable":
@@ -107,7 +107,7 @@ class Versions(InNotebook):
     def setUp(self) -> None:
         super().setUp()
         # Calls on another machine or interpreter may find versions that the kernel does not.
-        unaware = mock.patch("acme_js._surroundings.upgrades", return_value=())
+        unaware = mock.patch("acme_js._program._surroundings.upgrades", return_value=())
         unaware.start()
         self.addCleanup(unaware.stop)
 

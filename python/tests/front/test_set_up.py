@@ -14,8 +14,8 @@ from test_packages import install
 from test_surroundings import InNotebook, write
 
 from acme_js import AcmeError, MapError
-from acme_js._fingerprint import Fingerprints
-from acme_js._surroundings import Surroundings
+from acme_js._fingerprints._fingerprint import Fingerprints
+from acme_js._program._surroundings import Surroundings
 
 LIBRARY = """
 import types

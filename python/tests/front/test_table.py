@@ -22,9 +22,9 @@ import pandas as pd
 import acme_js
 from acme_js import MapError, ParallelMap, each, shared
 from acme_js._arguments import Calls
-from acme_js._fingerprint import Fingerprints
-from acme_js._labels import describe_arguments
+from acme_js._fingerprints._fingerprint import Fingerprints
 from acme_js._node import acme_command
+from acme_js._pickling._labels import describe_arguments
 
 cloudpickle.register_pickle_by_value(sys.modules[__name__])
 

@@ -24,9 +24,9 @@ from numpy.testing import assert_array_equal
 
 import acme_js
 from acme_js import AcmeError, ParallelMap, each, grid, open_run, shared
-from acme_js._connection import Connection
 from acme_js._node import acme_command
-from acme_js._stacks import Memory
+from acme_js._results._stacks import Memory
+from acme_js._serve._connection import Connection
 
 cloudpickle.register_pickle_by_value(sys.modules[__name__])
 
@@ -384,7 +384,7 @@ class Size(InFolder):
 
         pmap = computed(first, range(200), pack=True)
         # A cgroup's limit, which each of the two variables alone would keep.
-        with mock.patch("acme_js._xarray.Memory", lambda _: Memory(3 * 10**9)):
+        with mock.patch("acme_js._results._xarray.Memory", lambda _: Memory(3 * 10**9)):
             self.assert_refused(pmap, "LIMIT_EXCEEDED", "with b, the dataset needs 3.20 GB")
             self.assert_values(pmap.to_xarray("loss"), loss=list(range(200)))
 

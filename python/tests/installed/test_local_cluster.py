@@ -40,7 +40,7 @@ def schedulers() -> list[psutil.Process]:
 
 
 def double(x: int) -> int:
-    """Sent by name, so whoever unfolds the graph must have this program's import path."""
+    """Sent by name, so the process that materializes the graph needs this import path."""
     return 2 * x
 
 

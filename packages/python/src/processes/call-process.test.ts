@@ -213,7 +213,7 @@ it("records the same in a spare process, whose packages may keep its wrappers", 
     "site-packages/lib.py": "from os import listdir, stat",
     // A spare imports these programs for notebooks, which need cloudpickle.
     "site-packages/sitecustomize.py":
-      "import sys\nfor name in 'notebook', 'pickled', 'pickler': sys.modules['_acme.' + name] = sys",
+      "import sys\nfor name in 'kernel.notebook', 'storing.pickled': sys.modules['_acme.' + name] = sys",
   });
   start(context);
   await python.prepare({ ...served(), pickled: { path: [] } as never }, ["lib"]);

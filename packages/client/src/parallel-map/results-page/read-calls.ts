@@ -45,7 +45,7 @@ export async function readPageCalls(
   };
 }
 
-/** As many as `_joblib_search.py` puts into the file's name. */
+/** As many as `_joblib/_search.py` puts into the file's name. */
 const hashDigits = 16;
 
 function readSearchRecord({ paths, run }: StoredRun): SearchRecord | undefined {

@@ -4,7 +4,7 @@ import { numberIn } from "@acme/runtime/values";
 import type { Fits, SearchColumns } from "./fits.js";
 import { reportLimits } from "./limits.js";
 
-/** What `_joblib_search.py` records about a search. */
+/** What `_joblib/_search.py` records about a search. */
 export interface SearchRecord {
   readonly folds: number;
   /** Whether the search may evaluate more candidates in other runs, as a halving search does. */

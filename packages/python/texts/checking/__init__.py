@@ -1,0 +1,1 @@
+"""Examines the user's source files before a map starts."""

@@ -1,0 +1,169 @@
+"""Checks that a function accepts a map's inputs, before the map waits in a queue.
+
+The request comes from ``shell-inputs.ts`` through ``check.py``. A plain ``def`` is checked from its
+source; the module is imported only if that is inconclusive, since importing may be slow. Calls are
+rejected only if they are certain to fail. A request without ``shapes`` asks for the parameter names
+instead.
+"""
+
+from __future__ import annotations
+
+import ast
+import difflib
+import functools
+import importlib
+import inspect
+import textwrap
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from _acme.serving import keywords as rules
+
+Function = Callable[..., Any]
+Request = Mapping[str, Any]
+Definition = (ast.FunctionDef, ast.AsyncFunctionDef)
+
+
+#: How alike a key and a parameter must be for a warning; "rho" is not a misspelt "row".
+NEAR_MISS = 0.75
+
+
+def answer(request: Request) -> Mapping[str, object]:
+    return verdict_of(request) if "shapes" in request else parameters_of(request)
+
+
+def verdict_of(request: Request) -> dict[str, str]:
+    """A ``problem`` if the calls are certain to fail, a ``warning`` if a name looks misspelt."""
+    outline, is_plain = _outline(request)
+    if outline is not None:
+        verdict = _verdict(outline, request)
+        if is_plain or not any(verdict.values()):
+            return verdict
+    return _verdict(_imported(request), request)
+
+
+def parameters_of(request: Request) -> dict[str, list[str]]:
+    """Returns the parameter names of the function and its decorators."""
+    outline, is_plain = _outline(request)
+    function = outline if outline is not None and is_plain else _imported(request)
+    layers = rules.with_wrapped(rules.layers_of(function))
+    return {"names": [one.name for layer in layers for one in rules.named_parameters(layer)]}
+
+
+def _verdict(function: Function, request: Request) -> dict[str, str]:
+    problem = _mismatch(function, request)
+    return {"problem": problem, "warning": "" if problem else _near_miss(function, request)}
+
+
+def _outline(request: Request) -> tuple[Function | None, bool]:
+    """Returns a stub with the signature in the source, and whether that signature is certain."""
+    name = request["name"]
+    tree = ast.parse(request.get("text", ""))
+    nodes = list(ast.walk(tree))
+    definitions = [node for node in nodes if isinstance(node, Definition) and node.name == name]
+    if len(definitions) != 1 or definitions[0] not in tree.body:
+        return None, False
+    parameters = definitions[0].args
+    for node in ast.walk(parameters):
+        if isinstance(node, ast.arg):
+            node.annotation = None
+    parameters.defaults = [ast.Constant(None) for _ in parameters.defaults]
+    parameters.kw_defaults = [one and ast.Constant(None) for one in parameters.kw_defaults]
+    outline = eval(f"lambda {ast.unparse(parameters)}: None")
+    is_rebound = any(_rebinds(node, name) for node in nodes)
+    return outline, not is_rebound and not definitions[0].decorator_list
+
+
+def _rebinds(node: ast.AST, name: str) -> bool:
+    if isinstance(node, ast.alias):
+        return (node.asname or node.name) == name
+    return isinstance(node, ast.Name) and node.id == name and not isinstance(node.ctx, ast.Load)
+
+
+def _imported(request: Request) -> Function:
+    module = importlib.import_module(request["module"])
+    function: Any = functools.reduce(getattr, request["name"].split("."), module)
+    return function
+
+
+def _mismatch(function: Function, request: Request) -> str:
+    layers = rules.with_wrapped(rules.layers_of(function))
+    wrappers = layers[:-1]
+    if not all(map(_forwards_keywords, wrappers)):
+        return ""
+    signature = rules.signature_of(layers[-1])
+    own = [one.name for wrapper in wrappers for one in rules.named_parameters(wrapper)]
+    title = f"{request['name']}()"
+    for shape in request["shapes"]:
+        try:
+            args, keywords = rules.by_name(function, shape, request["keywords"])
+        except TypeError as error:
+            return str(error)
+        unknown = [name for name in keywords if name not in own and not _takes(signature, name)]
+        if unknown:
+            names = [one.name for one in rules.named_parameters(layers[-1])]
+            return _unknown_name(title, unknown[0], [*names, *own])
+        try:
+            # A wrapper may add arguments of its own.
+            if not wrappers:
+                signature.bind(*args, **keywords)
+        except TypeError as error:
+            return f"{title} cannot be called with these inputs: {error}"
+    return ""
+
+
+def _near_miss(function: Function, request: Request) -> str:
+    """Returns a warning if a dict is passed whole but one of its keys resembles a parameter."""
+    layers = rules.layers_of(function)
+    signature = rules.signature_of(layers[-1])
+    for shape in request["shapes"]:
+        args, keywords = rules.by_name(function, shape, request["keywords"])
+        options = sorted(rules.wrapper_options(layers) - keywords.keys())
+        first_named = len(shape) - request["keywords"][rules.NAMED_ARGUMENTS]
+        for receiver, named, unset in rules.whole_dicts(signature, args, keywords, first_named):
+            keys = {key.lower(): key for key in named if key not in signature.parameters}
+            for name in [one for one in [receiver, *unset, *options] if one not in named]:
+                for near in difflib.get_close_matches(name.lower(), keys, 1, NEAR_MISS):
+                    return (
+                        f"{request['name']}() gets {', '.join(named)} as one dict in its parameter "
+                        f"{receiver}. Did you mean {name} instead of {keys[near]}?"
+                    )
+    return ""
+
+
+def _forwards_keywords(wrapper: Function) -> bool:
+    """Whether a wrapper forwards its ``**kwargs`` without dropping or renaming any."""
+    code: Any = wrapper if inspect.isfunction(wrapper) else type(wrapper).__call__
+    if not inspect.isfunction(code):
+        # Assume that a wrapper written in C, such as lru_cache, forwards them.
+        return True
+    source = textwrap.dedent(inspect.getsource(code.__code__))
+    definition = ast.parse(source).body[0]
+    if not isinstance(definition, Definition):
+        return False
+    if definition.args.kwarg is None:
+        return True
+    name = definition.args.kwarg.arg
+    nodes = list(ast.walk(definition))
+    spread = [node.value for node in nodes if isinstance(node, ast.keyword) and node.arg is None]
+    shown = [node.value for node in nodes if isinstance(node, ast.FormattedValue)]
+    uses = [node for node in nodes if isinstance(node, ast.Name) and node.id == name]
+    return any(use in spread for use in uses) and all(use in spread + shown for use in uses)
+
+
+def _takes(signature: inspect.Signature, name: str) -> bool:
+    try:
+        signature.bind_partial(**{name: None})
+    except TypeError:
+        return False
+    return True
+
+
+def _unknown_name(title: str, name: str, names: list[str]) -> str:
+    near = difflib.get_close_matches(name, names, 1, 0.6)
+    guess = f" Did you mean {near[0]}?" if near else ""
+    return (
+        f"{title} has no parameter {name}; it takes {', '.join(names) or 'no names'}.{guess} "
+        "Named inputs and columns are keyword arguments: add **_ to ignore those that are not "
+        "needed, or a parameter without a default to get them as one dict"
+    )

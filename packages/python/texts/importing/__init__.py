@@ -1,0 +1,1 @@
+"""Finds and imports the user's modules, and tells them from installed packages."""

@@ -1,0 +1,58 @@
+"""Sends a call's exception to the kernel, where a ``Parallel`` or a future must raise it."""
+
+from __future__ import annotations
+
+import binascii
+import contextlib
+import traceback
+from collections.abc import Iterator
+
+from _acme.importing.places import OWN_FOLDER
+from _acme.pickling import pickler
+
+#: A larger exception is reported by its name and message alone.
+EXCEPTION_BYTES = 2**20
+#: Of a longer traceback, the end is sent.
+TRACEBACK_CHARS = 50_000
+
+
+@contextlib.contextmanager
+def sending() -> Iterator[None]:
+    try:
+        yield
+    except BaseException as error:
+        if "__acme_pickle__" not in vars(error):
+            _attach_pickle(error)
+        raise
+
+
+def _attach_pickle(error: BaseException) -> None:
+    """Lets ``serve.py`` send the exception and its traceback."""
+    text = ""
+    # A long chain of causes can exceed the recursion limit.
+    with contextlib.suppress(Exception):
+        frames = error.__traceback__
+        while frames and frames.tb_frame.f_code.co_filename.startswith(OWN_FOLDER + "/"):
+            frames = frames.tb_next
+        text = "".join(traceback.format_exception(type(error), error, frames))
+    with contextlib.suppress(Exception), _without_origin(error):
+        data = pickler.dumps((error, text[-TRACEBACK_CHARS:]))
+        if len(data) <= EXCEPTION_BYTES:
+            vars(error)["__acme_pickle__"] = binascii.b2a_base64(data).decode()
+
+
+@contextlib.contextmanager
+def _without_origin(error: BaseException) -> Iterator[None]:
+    """Once Dask is imported, an exception is pickled with its frames and causes. Those may be too
+    deep or hold a lock, and the text of the traceback has them anyway.
+    """
+    names = ("__traceback__", "__context__", "__cause__", "__suppress_context__")
+    saved = {name: getattr(error, name) for name in names}
+    for name in names[:-1]:
+        # Unlike setattr, this also works for a frozen dataclass.
+        BaseException.__setattr__(error, name, None)
+    try:
+        yield
+    finally:
+        for name, value in saved.items():
+            BaseException.__setattr__(error, name, value)

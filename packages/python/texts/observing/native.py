@@ -1,0 +1,72 @@
+"""Takes the records of the preloaded library (``observe.c``) from their file after each call.
+
+The worker interprets them, but cannot take them itself, because this process may have begun the
+next call of a batch by then.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import stat
+from collections.abc import Callable
+
+from _acme.observing import records
+
+VARIABLE = "ACME_FILE_RECORDS"
+LOST = records.joined([records.LOST])
+
+
+class Library:
+    def __init__(self, path: str | None) -> None:
+        #: Whether this process runs with the library.
+        self.is_loaded = False
+        #: How many bytes were written for the records that were last taken, and to erase them.
+        self.written_bytes = 0
+        # The variable is gone if a wrapper has started this interpreter without the library.
+        if path is not None and os.environ.get(VARIABLE) == path:
+            with contextlib.suppress(OSError):
+                self._descriptor = os.open(path, os.O_RDWR)
+                self._appending = os.open(path, os.O_WRONLY | os.O_APPEND)
+                self._inode = os.fstat(self._descriptor).st_ino
+                self._file = records.AppendedFile(self._descriptor, erases=True)
+                self._record_libraries = _libraries_recorder()
+                self.is_loaded = True
+
+    def append(self, record: records.Record) -> None:
+        """Adds a record of Python's own hooks, unless the function has closed the descriptor."""
+        with contextlib.suppress(OSError):
+            if self.is_loaded and os.fstat(self._appending).st_ino == self._inode:
+                os.write(self._appending, records.joined([record]).encode())
+
+    def take(self) -> str:
+        """Returns the records since the last time."""
+        self.written_bytes = 0
+        if not self.is_loaded:
+            return ""
+        self._record_libraries()
+        try:
+            found = os.fstat(self._descriptor)
+            # The function may have closed the descriptor, or deleted the file.
+            if found.st_ino != self._inode or found.st_nlink == 0:
+                return LOST
+            is_damaged = bool(found.st_mode & stat.S_IXUSR)
+            if is_damaged:
+                os.fchmod(self._descriptor, 0o600)
+            data, has_lost = self._file.take(found.st_size, is_damaged)
+        except OSError:
+            return LOST
+        self.written_bytes = len(data) + self._file.erased_bytes
+        return data.decode(errors="replace") + (LOST if is_damaged or has_lost else "")
+
+
+def _libraries_recorder() -> Callable[[], object]:
+    """Returns the function that records what ``dlopen`` has loaded, which no wrapper sees."""
+    try:
+        import ctypes
+
+        record = ctypes.CDLL(None).acme_record_libraries
+    except (ImportError, OSError, AttributeError):
+        return lambda: None
+    record.restype = None
+    return record

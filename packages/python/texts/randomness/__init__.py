@@ -1,0 +1,1 @@
+"""Gives each call its own random numbers, and notices calls that share them."""

@@ -1,0 +1,216 @@
+"""Gives each call its own stream from the generators of the user's modules, and from the global
+generators that an import has seeded. Otherwise every process would draw the same numbers.
+
+``archive.py`` does the same for the generators that come from a notebook.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import copy
+import functools
+import pickle
+import types
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any, NamedTuple
+
+from _acme.importing import modules
+from _acme.randomness import draws, generators
+
+#: The module and variable of each global generator.
+GLOBAL_GENERATORS = (
+    ("random", "_inst"),
+    ("numpy.random.mtrand", "_rand"),
+    ("torch", "default_generator"),
+)
+
+
+class Parent(NamedTuple):
+    """A generator that all calls have. ``acme_js`` stores these as plain tuples."""
+
+    name: str
+    generator: Any
+    #: The digest from which its streams follow, or None if it cannot be split.
+    root: str | None
+    #: Its pickle from before any stream or child was taken.
+    original: bytes | None
+
+
+class Streams:
+    """``spec`` is that of the request ``load``."""
+
+    def __init__(self, module: str, spec: dict[str, Any]) -> None:
+        pickled = spec.get("pickled")
+        #: False for joblib's calls, and for archives of version 0.5.0 and earlier.
+        self._is_on = pickled is None or "streams" in pickled
+        self._map_number = pickled["streams"]["mapNumber"] if pickled and self._is_on else 0
+        self._module = module
+        #: The variables and attributes that the user's functions name.
+        self._names: set[str] = set((pickled or {}).get("names", ()))
+        self._parents: dict[int, Parent] = {}
+        #: What the initializer has left in ``__main__``. The rest of that is new in each call.
+        self.initialized: dict[str, Any] = {}
+        self._is_importing = False
+        #: Returns the key of the running call. Most maps never need it.
+        self._key: Callable[[], str] | None = None
+        self._clones = _Clones()
+        self.draws = draws.Draws(self._objects, self._names)
+
+    @contextlib.contextmanager
+    def importing(self) -> Iterator[None]:
+        """Finds the generators that the imports in this block make or seed."""
+        adopt = self._begin_import()
+        try:
+            yield
+        finally:
+            adopt()
+
+    def note_code(self, name: str, code: types.CodeType, is_users: bool) -> None:
+        """Listens to imports, since a call may make one too."""
+        if not is_users or not self._is_on:
+            return
+        self._names.update(_names_in_functions(code))
+        if self._key is not None and not self._is_importing:
+            modules.around_import(name, self._begin_import)
+
+    @contextlib.contextmanager
+    def calling(self, key: Callable[[], str]) -> Iterator[None]:
+        if not self._is_on:
+            yield
+            return
+        self._key = functools.cache(key)
+        try:
+            self._start(self._parents.values())
+            with self.draws.watching():
+                yield
+        finally:
+            self._key = None
+            for parent in self._clones.end():
+                self.draws.report(parent.name, str(parent.root))
+
+    def add_copies(self, parents: Iterable[tuple[Any, ...]]) -> None:
+        """Takes the generators that the running call has got from the notebook."""
+        for parent in (Parent(*one) for one in parents):
+            if parent.root is None:
+                self.draws.watch(parent.name, parent.generator)
+            else:
+                self._clones.add(parent)
+
+    def _start(self, parents: Iterable[Parent]) -> None:
+        for parent in list(parents) if self._key is not None else ():
+            assert self._key is not None and parent.root is not None
+            generators.start_stream(parent.generator, parent.root, self._key())
+            self._clones.add(parent)
+
+    def _begin_import(self) -> Callable[[], None]:
+        """Returns the function to call when the import has ended."""
+        self._is_importing = True
+        shared = _global_generators() if self._is_on else []
+        watches = {id(one): draws.begin_watch(one) for one in shared}
+
+        def end() -> None:
+            self._is_importing = False
+            if self._is_on:
+                # A watch changes the class of a generator, so end them all first.
+                ended = {key: one.end() for key, one in watches.items() if one is not None}
+                now = _global_generators()
+                self._adopt([x for x in now if (ended[id(x)] if id(x) in ended else _is_seeded(x))])
+
+        return end
+
+    def _adopt(self, seeded: list[Any]) -> None:
+        found = {id(one): ("", one) for one in seeded}
+        for name, value in self._variables():
+            if generators.can_split(value) and id(value) not in self._parents:
+                found.setdefault(id(value), (name, value))
+        for one in _global_generators():
+            if not any(one is other for other in seeded):
+                found.pop(id(one), None)
+        for key, (name, value) in found.items():
+            root = generators.digest([generators.state_of(value), self._map_number])
+            self._parents[key] = Parent(name, value, root, _pickled(value) if name else None)
+        self._start(self._parents[key] for key in found)
+
+    def _variables(self) -> Iterator[tuple[str, Any]]:
+        """Yields what functions can use directly. A generator that only an object uses must keep
+        its state, since the object may be cloned or seeded by each call.
+        """
+        for name, value in self._module_variables():
+            if name.rpartition(".")[2] in self._names:
+                is_method = type(value) in (types.MethodType, types.BuiltinMethodType)
+                yield name, value.__self__ if is_method else value
+            if type(value) is types.FunctionType:
+                yield from ((f"{name}.{key}", one) for key, one in draws.members(value))
+
+    def _objects(self) -> Iterator[tuple[str, Any]]:
+        """Yields the generators in modules that get no streams."""
+        known = {*self._parents, *map(id, _global_generators())}
+        found = draws.generators_in(self._module_variables())
+        return (one for one in found if id(one[1]) not in known)
+
+    def _module_variables(self) -> list[tuple[str, Any]]:
+        of_main = draws.variables_of("__main__", self.initialized)
+        return [*draws.module_variables(self._module), *of_main]
+
+
+class _Clones:
+    """Makes ``copy.deepcopy`` of a generator give its original state until the call draws from it.
+
+    scikit-learn clones an estimator in this way, so in a loop all calls fit with the same numbers.
+    """
+
+    def __init__(self) -> None:
+        self._started: dict[int, tuple[Parent, Any]] = {}
+        self._cloned: dict[int, Parent] = {}
+        self._copiers = vars(copy)["_deepcopy_dispatch"]
+
+    def add(self, parent: Parent) -> None:
+        if parent.original is not None:
+            self._started[id(parent.generator)] = parent, generators.state_of(parent.generator)
+            self._copiers[type(parent.generator)] = self._copy
+
+    def end(self) -> list[Parent]:
+        """Returns the generators that were used both ways. A loop would have cloned others."""
+        advanced = [one for one in self._cloned.values() if not self._is_unused(one.generator)]
+        for parent, _ in self._started.values():
+            self._copiers.pop(type(parent.generator), None)
+        self._started, self._cloned = {}, {}
+        return advanced
+
+    def _is_unused(self, generator: Any) -> bool:
+        started = self._started.get(id(generator))
+        return bool(started and generators.digest(started[1]) == generators.digest_of(generator))
+
+    def _copy(self, generator: Any, _: Any) -> Any:
+        if not self._is_unused(generator):
+            return pickle.loads(pickle.dumps(generator))
+        parent = self._cloned[id(generator)] = self._started[id(generator)][0]
+        return pickle.loads(parent.original or b"")
+
+
+def _pickled(generator: Any) -> bytes | None:
+    """Older versions of PyTorch can neither pickle nor copy a generator."""
+    with contextlib.suppress(Exception):
+        return pickle.dumps(generator)
+    return None
+
+
+def _global_generators() -> list[Any]:
+    found = (generators.loaded(*place) for place in GLOBAL_GENERATORS)
+    return [one for one in found if generators.can_split(one)]
+
+
+def _is_seeded(generator: Any) -> bool:
+    """For a generator that could not be watched, since its library was imported meanwhile."""
+    if generator is generators.loaded("torch", "default_generator"):
+        # PyTorch's own seed has 53 or 64 random bits.
+        return bool(generator.initial_seed() < 2**32)
+    is_numpy = generators.kind_of(generator) == "numpy.random.RandomState"
+    return is_numpy and generator._bit_generator._seed_seq is None
+
+
+def _names_in_functions(code: types.CodeType) -> Iterator[str]:
+    for inner in code.co_consts:
+        if isinstance(inner, types.CodeType):
+            yield from inner.co_names
+            yield from _names_in_functions(inner)

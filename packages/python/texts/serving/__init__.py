@@ -1,0 +1,1 @@
+"""The process that runs the calls of a function, and what surrounds each call."""

@@ -1,0 +1,1 @@
+"""Converts the result of a call to the form in which it is stored."""

@@ -1,0 +1,1 @@
+"""Fingerprints of code and values, by which a run knows which of its results are still valid."""

@@ -1,0 +1,1 @@
+"""Runs calls that are submitted one by one, for ``Executor`` and for joblib."""

@@ -1,0 +1,166 @@
+"""Pickles submitted calls at once, so that later changes of the program cannot reach them."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import sys
+import types
+from collections.abc import Callable, Iterable
+from typing import Any, NamedTuple
+
+import numpy
+
+from _acme.kernel.archive import linked_entry
+from acme_js._arguments import Calls
+from acme_js._fingerprints._fingerprint import joined
+from acme_js._pickling._archive_stores import MemoryArchive
+from acme_js._pickling._labels import LABEL_ENTRIES, labels_of
+from acme_js._pickling._objects import PickledMap
+
+#: The entries of an archive that a process reads once. All calls of a growing map have the same.
+_OF_PROCESS = ("process", "settings of ")
+_VERSION = "the Python version"
+
+
+class PickledCall(NamedTuple):
+    #: Equal for calls with equal arguments.
+    identity: str
+    labels: dict[str, Any]
+    references: dict[str, str]
+    entries: dict[str, bytes]
+    #: The large buffers that it needs, by their files' names.
+    files: list[str]
+
+
+class Origin(NamedTuple):
+    """What a growing map has from its first batch."""
+
+    #: The fingerprints of the function that counts as the run's code, if one does.
+    code: dict[str, str] | None
+    sources: bytes
+    stamps: dict[str, tuple[int, int] | None]
+
+    def suits(self, batch: Batch) -> bool:
+        return all(batch.stamps.get(name, one) == one for name, one in self.stamps.items())
+
+
+class Batch:
+    """Calls of one function, with the state that the program had when they were submitted.
+
+    ``used_generators`` has the random generators of earlier calls by id, and gets those of these.
+    It is None if calls are to get plain copies.
+    """
+
+    def __init__(
+        self,
+        function: Callable[..., Any],
+        name: str,
+        calls: Calls,
+        initializer: tuple[Any, Any],
+        used_generators: dict[int, Any] | None,
+    ) -> None:
+        self.name, self.calls = name, calls
+        self.pickled = pickled = PickledMap.of(function, name, calls, initializer)
+        pickled.surroundings.refuse_differences()
+        if used_generators is not None:
+            pickled.split_generators(None, used_generators)
+        self.archive = MemoryArchive(pickled.surroundings.may_hold_keys())
+        pickled.write_to(self.archive)
+        if pickled.generators is not None:
+            pickled.generators.take(None, name)
+        #: Whether an edit of the function outdates its run. Closures and the objects of methods
+        #: usually differ between calls, so they count like arguments.
+        self.is_code = not isinstance(function, types.MethodType) and not (
+            getattr(function, "__closure__", None) or name == "lambda"
+        )
+        modules = pickled.found.users_modules
+        #: What the files of the user's modules look like. A reload changes no fingerprint.
+        self.stamps = {name: _stamp(path) for name, path in modules.files.items()}
+        self.context = self._context()
+
+    def _context(self) -> str:
+        """A digest of all that a map gives its processes besides functions and arguments."""
+        found = self.pickled.found
+        digest = hashlib.sha256()
+        for name, data in self.archive.entries.items():
+            digest.update(data if name.startswith(_OF_PROCESS) else b"")
+        own = sorted(found.modules & found.users_modules.files.keys())
+        state: list[Any] = [own, own and found.names(), found.users_modules.search_path]
+        state += [self.pickled.other_parts(), sorted(found.writable_files)]
+        state += [os.getcwd(), sys.argv, vars(os.environ)["_data"]]
+        digest.update(repr(state).encode(errors="replace"))
+        return digest.hexdigest()
+
+    def call(self, at: int, origin: Origin, is_stored: bool) -> PickledCall:
+        references = {
+            name: values[0 if self.calls.columns[name].is_shared else at]
+            for name, values in self.pickled.references.items()
+        }
+        stored = [one[1:] for one in references.values() if one[0] == "#"]
+        own = {k: one for k, one in references.items() if not self.calls.columns[k].is_shared}
+        layers = ["shared", *stored, linked_entry(own)]
+        entries, files = self._entries_of(filter(self.archive.entries.__contains__, layers))
+        if self.archive.entries["sources"] != origin.sources:
+            entries["sources"] = self.archive.entries["sources"]
+        if not is_stored:
+            return PickledCall("", {}, references, entries, files)
+        code = self.pickled.code_parts
+        function = "" if code == origin.code else joined(sorted(map(" ".join, code.items())))
+        # The suffix of a fingerprint says only where the value is stored.
+        values = [one.partition("/")[0] if one[0] == "#" else one for one in references.values()]
+        order = [*self.calls.positional, "*", *self.calls.columns]
+        labels = self._labels(at, references)
+        if function:
+            labels["acme_function"] = f"{self.name} #{function[:6]}"
+        return PickledCall(joined([function, *values, *order]), labels, references, entries, files)
+
+    def _entries_of(self, layers: Iterable[str]) -> tuple[dict[str, bytes], list[str]]:
+        """Returns those entries with their small buffers, and the names of their large ones."""
+        known = self.archive.entries
+        entries = {name: known[name] for name in layers}
+        buffers = [x for one in entries.values() for x in json.loads(one[: one.index(b"\n")])]
+        entries.update({name: known[name] for name in buffers if name in known})
+        return entries, [name for name in buffers if name not in known]
+
+    def _labels(self, at: int, references: dict[str, str]) -> dict[str, Any]:
+        labels = {}
+        for name, column in self.calls.columns.items():
+            value = column.values[0 if column.is_shared else at]
+            # The points of a search are short arrays, and tell nothing without their numbers.
+            if type(value) is numpy.ndarray and value.size <= LABEL_ENTRIES:
+                value = value.tolist()
+            labels[name] = labels_of(name, [value], [references[name]])[0]
+        return labels
+
+    def archive_of_map(self) -> MemoryArchive:
+        """What a process reads before its first call."""
+        archive = MemoryArchive(self.archive.is_private)
+        archive.entries, files = self._entries_of(["process", "shared"])
+        archive.buffers = {name: self.archive.buffers[name] for name in files}
+        for name, data in self.archive.entries.items():
+            if name.startswith((*_OF_PROCESS, "sources", "kernel")):
+                archive.entries[name] = data
+        return archive
+
+    def request(self, name: str, where: dict[str, Any]) -> dict[str, Any]:
+        """Describes the map that begins with this batch. ``where`` tells of its archive."""
+        request = self.pickled.request
+        pickled = {**request["pickled"], **where}
+        if not self.is_code:
+            version = {_VERSION: self.pickled.code_parts[_VERSION]}
+            pickled["parts"] = {**version, **self.pickled.other_parts()}
+        return {**request, "name": name, "arguments": [], "pickled": pickled}
+
+    def origin(self) -> Origin:
+        code = self.pickled.code_parts if self.is_code else None
+        return Origin(code, self.archive.entries["sources"], self.stamps)
+
+
+def _stamp(path: str) -> tuple[int, int] | None:
+    try:
+        status = os.stat(path)
+    except OSError:
+        return None
+    return status.st_mtime_ns, status.st_size

@@ -1,0 +1,209 @@
+"""Runs submitted calls as growing maps of ``acme serve``, which share their workers.
+
+One map serves all calls for which processes need the same set-up. If results are stored, each map
+is a run, and serves one function.
+"""
+
+from __future__ import annotations
+
+import binascii
+import collections
+import contextlib
+import gc
+import itertools
+import os
+import sys
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future
+from typing import Any, NamedTuple
+
+from acme_js._arguments import Calls
+from acme_js._display import Display
+from acme_js._errors import AcmeError, warn
+from acme_js._futures._batch import Batch, Origin, PickledCall
+from acme_js._futures._buffer_files import BufferFiles
+from acme_js._futures._call_queue import Call, CallQueue
+from acme_js._map import connected, initializer_of, new_seed
+from acme_js._options import for_node
+from acme_js._pickling._objects import PickledMap
+from acme_js._serve._channel import Channel
+
+#: The most maps that stay open.
+MAPS_MAX = 100
+#: The most random generators that are remembered as used.
+GENERATORS_MAX = 1000
+
+
+class _Map(NamedTuple):
+    id: int
+    key: tuple[str, str]
+    origin: Origin
+    #: How often each call has been submitted, if calls are stored.
+    repeats: collections.Counter[str]
+
+
+class GrowingMaps:
+    """``options`` are those of a map. ``examine`` may refuse the calls that it is shown."""
+
+    def __init__(
+        self,
+        options: dict[str, Any],
+        display: Display,
+        examine: Callable[[PickledMap], None] = lambda _: None,
+        splits_generators: bool = True,
+    ) -> None:
+        self._display, self._examine = display, examine
+        self._initializer = initializer_of(options)
+        folder = options.get("output_dir")
+        self._folder = folder and os.path.abspath(os.path.expanduser(folder))
+        self._options = {"python": sys.executable, **for_node(options)}
+        self._options |= {"onError": "continue", "keepsJobs": True}
+        self._options.pop("outputDir", None)
+        if not folder:
+            self._options.update(output="memory", seed=self._options.get("seed", new_seed()))
+        self._used_generators: dict[int, Any] | None = {} if splits_generators else None
+        #: Held while calls are pickled and maps are begun.
+        self._lock = threading.RLock()
+        self._maps: list[_Map] = []
+        self._run_counts: collections.Counter[str] = collections.Counter()
+        self._ids = itertools.count()
+        self._warnings: set[str] = set()
+        self._ending = contextlib.ExitStack()
+        self._channel: Channel | None = None
+        self._buffers = BufferFiles(lambda: self._place(isTemporary=True)["objects"])
+        self._queue = CallQueue(
+            self._options,
+            lambda request: self._connect().tell(request),
+            lambda call: self._buffers.release(call.pickled.files),
+        )
+
+    def submit(self, function: Callable[..., Any], name: str, calls: Calls) -> list[Future[Any]]:
+        """Raises if the calls cannot be pickled, or might give other values than a loop."""
+        with _freeing_cycles():
+            return self._submit(function, name, calls)
+
+    def _submit(self, function: Callable[..., Any], name: str, calls: Calls) -> list[Future[Any]]:
+        with self._lock:
+            if self._queue.lost is not None:
+                raise self._queue.lost
+            # Node starts while the first calls are pickled.
+            self._connect()
+            batch = Batch(function, name, calls, self._initializer, self._used_generators)
+            self._examine(batch.pickled)
+            used = self._used_generators or {}
+            for key in list(itertools.islice(used, max(len(used) - GENERATORS_MAX, 0))):
+                del used[key]
+            for text in set(batch.pickled.warnings) - self._warnings:
+                self._warnings.add(text)
+                warn(text)
+            growing, is_stored = self._map_for(batch), bool(self._folder)
+            pickled = [batch.call(at, growing.origin, is_stored) for at in range(calls.count)]
+            self._buffers.hold([x for one in pickled for x in one.files], batch.archive.buffers)
+            added = [self._numbered(growing, one, batch) for one in pickled]
+            self._queue.add(added)
+            return [call.future for call in added]
+
+    def cancel_waiting(self) -> None:
+        self._queue.cancel_waiting()
+
+    def stop(self) -> None:
+        """Cancels the calls that wait, and stops those that run."""
+        self._queue.cancel_waiting()
+        if self._channel is not None and self._queue.has_sent_calls:
+            self._channel.tell({"op": "interrupt"})
+
+    def close(self) -> None:
+        """Waits for all calls, finishes the runs, and gives up the workers.
+
+        Raises if a map has stopped, and no call has told of that.
+        """
+        self._queue.wait()
+        with self._lock, self._ending:
+            channel = self._channel
+            if channel is not None and self._queue.lost is None:
+                channel.ask({"op": "endMaps"}, is_last=True)
+                channel.join()
+            self._channel = None
+        while self._queue.untold:
+            _, error = self._queue.untold.popitem()
+            if error.code != "INTERRUPTED":
+                raise error
+
+    def _connect(self) -> Channel:
+        if self._channel is None:
+            connection = self._ending.enter_context(connected("compute", self._options))
+            display = self._ending.enter_context(self._display)
+            connection.begin()
+            self._channel = Channel(connection, display, self._queue.on_events)
+        return self._channel
+
+    def _place(self, function: str = "", **wish: Any) -> Any:
+        request = {"op": "place", "function": function, "isHeld": True, **wish}
+        return self._connect().ask(request)[1]
+
+    def _map_for(self, batch: Batch) -> _Map:
+        key = batch.name if self._folder else "", batch.context
+        growing = next((one for one in reversed(self._maps) if one.key == key), None)
+        if growing is not None and growing.origin.suits(batch):
+            has_told = growing.id in self._queue.errors and growing.id not in self._queue.untold
+            # A refused run stays refused, whereas workers may come at the next try.
+            if self._folder or not has_told:
+                return growing
+        if len(self._maps) >= MAPS_MAX:
+            self._finish_idle()
+        self._maps.append(_Map(self._begin(batch), key, batch.origin(), collections.Counter()))
+        return self._maps[-1]
+
+    def _finish_idle(self) -> None:
+        if self._folder:
+            raise AcmeError(
+                f"an Executor stores at most {MAPS_MAX} runs, and needs one for each function and "
+                "each state of modules, libraries and variables: pass what varies as an argument",
+                "LIMIT_EXCEEDED",
+            )
+        for growing in [one for one in self._maps if one.id not in self._queue.open]:
+            self._maps.remove(growing)
+            self._connect().tell({"op": "finish", "map": growing.id})
+
+    def _begin(self, batch: Batch) -> int:
+        name, options = batch.name, self._options
+        archive = batch.archive_of_map()
+        where: dict[str, Any]
+        if self._folder:
+            self._run_counts[name] += 1
+            name += f"_{self._run_counts[name]}" * (self._run_counts[name] > 1)
+            place = self._place(name, outputDir=self._folder)
+            options = {**options, "outputDir": place["folder"]}
+            files = archive.write(place["objects"], options.get("fsync", True))
+            where = {"folder": place["objects"], "files": files}
+        else:
+            self._buffers.hold(list(archive.buffers), archive.buffers)
+            text = binascii.b2a_base64(archive.zipped(), newline=False).decode()
+            where = {"folder": self._buffers.folder, "files": [], "archive": text}
+        request = batch.request(name, where)
+        return self._connect().ask({"op": "grow", "map": request, "options": options})[0]
+
+    def _numbered(self, growing: _Map, pickled: PickledCall, batch: Batch) -> Call:
+        repeat = number = next(self._ids)
+        if self._folder:
+            repeat = growing.repeats[pickled.identity]
+            growing.repeats[pickled.identity] += 1
+        folder, positional = self._buffers.folder, batch.calls.positional
+        return Call(number, growing.id, batch.name, pickled, positional, repeat, folder, Future())
+
+
+@contextlib.contextmanager
+def _freeing_cycles() -> Iterator[None]:
+    """Fingerprints refer to each other and to the arguments, which a program expects to be freed.
+
+    They stay in the youngest generation, whose collection is quick.
+    """
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_enabled:
+            gc.enable()
+        gc.collect(0)

@@ -1,0 +1,53 @@
+"""Makes the calls again in which scikit-learn has scored a lack of memory as a failed fit.
+
+Such a call gives its value to the ``Parallel`` that made it, as with any backend, and to no other.
+"""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+from _acme.joblib_call import CONTEXT, OUT_OF_MEMORY, VALUE
+from acme_js._errors import warn
+from acme_js._map import ParallelMap
+from acme_js._migrations._unmarked_fits import has_lacked_memory
+from acme_js._run import Run
+
+
+def is_unfinished(pmap: ParallelMap, result: Any) -> bool:
+    """Whether a result of a map of ``map_of`` is from an earlier attempt that lacked memory."""
+    return _is_to_redo(result, pmap._calls.columns[CONTEXT].values[0][-1])
+
+
+def repeat(pmap: ParallelMap) -> None:
+    """Makes those calls of a computed map again."""
+    numbers = _call_numbers(pmap.run)
+    pmap.compute(redo=[numbers[at] for at, x in enumerate(pmap.results) if is_unfinished(pmap, x)])
+
+
+def _is_to_redo(result: Any, attempt: str) -> bool:
+    if _is_marked(result):
+        return bool(result[OUT_OF_MEMORY] != attempt)
+    return has_lacked_memory(result)
+
+
+def _call_numbers(run: Run) -> list[int]:
+    """Returns them by position, from which they differ after an update."""
+    texts: list[str] = []
+    run._read({"op": "table"}, lambda event: texts.append(event["text"]))
+    return [json.loads(line)["call"] for line in "".join(texts).split("\n") if line]
+
+
+def unmarked(results: list[Any]) -> list[Any]:
+    if count := sum(map(_is_marked, results)):
+        calls = f"{count} of {len(results)} calls" if len(results) > 1 else "a call"
+        warn(
+            f"memory ran out in {calls}, which scikit-learn has scored as NaN: run the block again "
+            "with a larger mem_per_call, and it repeats them"
+        )
+    return [one[VALUE] if _is_marked(one) else one for one in results]
+
+
+def _is_marked(result: Any) -> bool:
+    return type(result) is dict and OUT_OF_MEMORY in result

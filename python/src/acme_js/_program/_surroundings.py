@@ -1,0 +1,87 @@
+"""Collects what calls need of this process besides the variables that their code names."""
+
+from __future__ import annotations
+
+import sys
+from typing import Any
+
+from _acme.importing import versions
+from _acme.kernel.settings import LIBRARIES
+from _acme.serving import warned
+from acme_js._fingerprints._fingerprint import Fingerprints
+from acme_js._fingerprints._map_fingerprints import Settings
+from acme_js._program import _indirect
+from acme_js._program._library_reach import LibraryReach
+from acme_js._program._set_up import SetUp
+from acme_js._program._stored_state import StoredState
+from acme_js._program._upgrades import upgrades
+
+#: How many statements a refusal names.
+STATEMENTS_SHOWN = 5
+
+_INITIALIZER = "in a function, and pass that function as initializer="
+
+
+class Surroundings:
+    """Create it once the map's code and arguments are fingerprinted."""
+
+    def __init__(self, found: Fingerprints, function: Any, initializer: Any) -> None:
+        self.state = StoredState(found, function, initializer)
+        #: The fingerprints that count as code.
+        self.parts: dict[str, str] = {}
+        self.refusals: list[str] = []
+        self.functions = _indirect.shadowing_functions(found)
+        self.parts.update({k: found.of(k, one).digest for k, one in self.functions.items()})
+        self.subclasses = _indirect.subclasses(found)
+        if self.subclasses:
+            self.parts["a subclass"] = found.of("a subclass", self.subclasses).digest
+        self.warning_filters = warned.filters()
+        if errors := warned.deciding_errors(self.warning_filters):
+            raised = sorted({repr(one) for one in errors if one[0] == "error"})
+            self.parts["the warnings that are errors"] = found.of("", raised).digest
+        reach = LibraryReach(found)
+        self.settings = self._read_settings(reach, initializer)
+        self.versions = versions.loaded()
+        self.refusals += [
+            f"{one}, and calls would use that: restart the kernel"
+            for one in upgrades(self.versions, reach)
+        ]
+        self.refusals += [
+            f"{name} searches globals(), where a call has only the variables that its code names: "
+            "put the candidates into a dict, and use that"
+            for name in _indirect.searchers_of_globals(found)
+        ]
+        self.set_up = SetUp(found, reach, initializer)
+        self.parts.update(self.set_up.parts)
+        if self.set_up.unsent and initializer is None:
+            statements = " and ".join(list(dict.fromkeys(self.set_up.unsent))[:STATEMENTS_SHOWN])
+            self.refusals.append(
+                f"calls use a library that {statements} has set up here, and workers cannot repeat "
+                f"that: make the set-up {_INITIALIZER}"
+            )
+
+    def added_to(self, parts: dict[str, str]) -> dict[str, str]:
+        return self.state.added_to({**parts, **self.parts})
+
+    def refuse_differences(self) -> None:
+        """Raises if calls might give other values than a loop."""
+        self.state.refuse_edited_code()
+        if self.refusals:
+            raise TypeError("; ".join(self.refusals))
+
+    def may_hold_keys(self) -> bool:
+        """Whether calls get values from set-up, or Hydra's command line, which may be secret."""
+        return bool(self.state.changes or self.set_up.steps)
+
+    def _read_settings(self, reach: LibraryReach, initializer: Any) -> Settings:
+        settings = {}
+        for name, library in LIBRARIES.items():
+            try:
+                settings[name] = library.read(sys.modules[name]) if name in sys.modules else {}
+            except Exception as error:
+                if initializer is None and library.counts("") and name in reach:
+                    self.refusals.append(
+                        f"the settings of this version of {name} cannot be read ({error!r}): make "
+                        f"those that you need, if any, {_INITIALIZER}"
+                    )
+        return {name: values for name, values in settings.items() if values}

@@ -1,0 +1,1 @@
+"""Turns stored results into Python values, data frames and labelled arrays."""

@@ -1,0 +1,1 @@
+"""The connections to ``acme serve``, which runs the maps."""
