@@ -18,10 +18,10 @@ from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
-#: The libraries that the official archives of Node expect of the system.
-SYSTEM_LIBRARY = re.compile(
-    r"(linux-vdso|ld-linux.*|lib(atomic|c|dl|gcc_s|m|pthread|rt|stdc\+\+))\.so"
-)
+#: The Node for the wheel. Newer ones need libatomic, which minimal systems lack.
+BUNDLED_NODE = 24
+#: The libraries that every system has, and that the official archives of that Node expect.
+SYSTEM_LIBRARY = re.compile(r"(linux-vdso|ld-linux.*|lib(c|dl|gcc_s|m|pthread|rt|stdc\+\+))\.so")
 #: Where the licence is, above Node's `bin`: in the official archives, and in NodeSource's packages.
 LICENCE_PLACES = ("LICENSE", "share/doc/nodejs/LICENSE", "share/doc/node/LICENSE")
 #: Prints the path of Node's binary, and the libraries that it has loaded.
@@ -124,6 +124,6 @@ def _bundle_node(node: str, build_data: dict[str, Any]) -> Path:
 
 def _unsuitable(node: str, why: str) -> SystemExit:
     return SystemExit(
-        f"{node} cannot go into the wheel, since it {why}. On Linux, unpack an archive from "
-        "https://nodejs.org/en/download, and set ACME_NODE to its bin/node"
+        f"{node} cannot go into the wheel, since it {why}. On Linux, unpack an archive of Node "
+        f"{BUNDLED_NODE} from https://nodejs.org/en/download, and set ACME_NODE to its bin/node"
     )

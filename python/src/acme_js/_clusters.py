@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from acme_js._display import Display
+from acme_js._errors import warn
 from acme_js._options import camel_case, refuse_unknown
 from acme_js._serve import _pool
 from acme_js._serve._connection import Connection
@@ -173,3 +175,27 @@ def _set_up(site: str, given: dict[str, Any]) -> Cluster:
         connection.close()
         raise
     return Cluster(connection, started["dashboard"])
+
+
+@contextlib.contextmanager
+def connected(op: str, options: dict[str, Any]) -> Iterator[Connection]:
+    """Yields the current cluster's connection if it is free, and otherwise a pooled one."""
+    kept = current() if op == "compute" else None
+    if kept is None and getattr(sys.modules.get("distributed.client"), "_global_clients", None):
+        warn("the map starts its own workers: it does not use Dask's client")
+    if kept is not None and kept.in_use.acquire(blocking=False):
+        try:
+            yield kept
+        finally:
+            if kept.cluster is None:
+                kept.close()
+            kept.in_use.release()
+        return
+    if kept is not None and not options.get("local"):
+        options["client"] = kept.cluster
+    with _pool.borrowed(starts_workers=True) as connection:
+        try:
+            yield connection
+        finally:
+            if connection.cluster is not None:
+                Cluster(connection)

@@ -8,15 +8,25 @@ import operator
 import os
 import random
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from acme_js import _clusters
 from acme_js._arguments import Calls, Column, parameters_of
+from acme_js._clusters import connected
 from acme_js._config import Config, config_of
 from acme_js._display import Display, ResultPaths, in_notebook
 from acme_js._errors import AcmeError, warn
-from acme_js._options import OF_ACME, OF_CODE, OF_DETACH, OURS, checked, for_node, refuse_unknown
+from acme_js._options import (
+    OF_ACME,
+    OF_CODE,
+    OF_DETACH,
+    OURS,
+    checked,
+    for_node,
+    initializer_of,
+    new_seed,
+    refuse_unknown,
+)
 from acme_js._report import Report
 from acme_js._run import Results, Run
 from acme_js._serve import _pool
@@ -324,19 +334,7 @@ class ParallelMap:
                 return connection.ask(
                     {"op": op, "map": pickled.request, "options": options}, display
                 )
-            wish: dict[str, Any] = {
-                k: options.pop(k) for k in ("outputDir", "cleanupThresholdDays") if k in options
-            }
-            wish.update(op="place", function=self._name, isTemporary=on_value is not None)
-            place = connection.ask(wish, display)
-            try:
-                pickled.write(place["objects"], on_value is None and options.get("fsync", True))
-                self._written(connection)
-            except BaseException:
-                # Node has claimed the run for these pickles, and keeps it until it is interrupted.
-                with contextlib.suppress(AcmeError):
-                    connection.ask({"op": "interrupt"}, display)
-                raise
+            place = self._store(pickled, connection, display, options, on_value is not None)
             if pickled.generators is not None:
                 self._children = pickled.generators.take(place["folder"], self._name)
             run = place["folder"] and Run(place["folder"], place["name"])
@@ -363,6 +361,28 @@ class ParallelMap:
             self._run = run and run._pinned(connection)
             return answer
 
+    def _store(
+        self,
+        pickled: PickledMap,
+        connection: Connection,
+        display: Display,
+        options: dict[str, Any],
+        is_temporary: bool,
+    ) -> Any:
+        """Claims a folder, and writes the pickles there. Takes the folder's ``options`` out."""
+        wish = {k: options.pop(k) for k in ("outputDir", "cleanupThresholdDays") if k in options}
+        request = {"op": "place", "function": self._name, "isTemporary": is_temporary}
+        place = connection.ask({**request, **wish}, display)
+        try:
+            pickled.write(place["objects"], not is_temporary and options.get("fsync", True))
+            self._written(connection)
+        except BaseException:
+            # Node has claimed the run for these pickles, and keeps it until it is interrupted.
+            with contextlib.suppress(AcmeError):
+                connection.ask({"op": "interrupt"}, display)
+            raise
+        return place
+
     def _written(self, connection: Connection) -> None:
         """Is called once the function and arguments are stored, before any call starts."""
 
@@ -373,33 +393,17 @@ class ParallelMap:
         return Display(self._name, shows_progress)
 
     def _collect(self, events: list[Event], options: dict[str, Any]) -> Any:
-        import numpy
+        from acme_js._results._in_memory import stacked, values_of
 
-        from acme_js._results._values import Values
-
-        reader = Values()
-        found = {event["position"]: reader.of(event) for event in events}
-        self._values = [found.get(at) for at in range(self.n_inputs)]
-        shape = options.get("result_shape")
-        if shape is None:
+        self._values = values_of(events, self.n_inputs)
+        if (shape := options.get("result_shape")) is None:
             return self._values
-        sizes = [self.n_inputs if size is None else size for size in shape]
-        stacked = numpy.empty(sizes, options.get("result_dtype", "float"))
-        slots = numpy.moveaxis(stacked, list(shape).index(None), 0)
-        others: list[Any] = []
-        for at, value in enumerate(self._values):
-            # As in files, a list is several outputs unless it fits as a whole.
-            is_several = isinstance(value, (list, tuple)) and (
-                (len(value), *numpy.shape(value[0])) != slots.shape[1:]
-            )
-            slots[at], *rest = value if is_several else [value]
-            others += rest
-        return [stacked, *others] if others else stacked
+        return stacked(self._values, shape, options.get("result_dtype", "float"))
 
     def _call_here(self, options: dict[str, Any], position: int | None) -> list[Any]:
         """Runs one call in isolation or, without a position, the selected calls as a loop."""
         __tracebackhide__ = True
-        from acme_js._debugging._here import LocalCalls
+        from acme_js._debugging._here import LocalCalls, chosen_positions
 
         calls = self._calls if options.get("write_worker_results", True) else self._with_task_ids()
         seed = self._seed if options.get("seed") is None else options["seed"]
@@ -411,7 +415,8 @@ class ParallelMap:
                 pickled = self._pickled(calls, options, connection, is_here=True)
                 request["map"] = pickled.request
             variables = connection.ask(request, Display())
-        positions = _chosen(variables, options.get("redo")) if position is None else [position]
+        redo = options.get("redo")
+        positions = chosen_positions(variables, redo) if position is None else [position]
         initializer, args = initializer_of(options)
         if initializer is not None:
             initializer(*args)
@@ -429,50 +434,3 @@ class ParallelMap:
         if not options.get("setup_interactive", True) or not (in_notebook() or sys.stdin.isatty()):
             return True
         return not input(f"Run all {self.n_inputs} calls? [Y/n] ").lower().startswith("n")
-
-
-def new_seed() -> int:
-    """Returns a random seed without advancing the global generator."""
-    return random.Random().getrandbits(31)
-
-
-def initializer_of(options: dict[str, Any]) -> tuple[Any, tuple[Any, ...]]:
-    initializer, args = options.get("initializer"), tuple(options.get("initargs", ()))
-    if initializer is None and args:
-        raise TypeError("initargs are the arguments of an initializer: give initializer= too")
-    return initializer, args
-
-
-def _chosen(variables: list[dict[str, str]], redo: Any) -> Sequence[int]:
-    """The positions of the calls whose numbers are in ``redo``, or of all calls."""
-    positions = {int(one["ACME_TASK_ID"]): at for at, one in enumerate(variables)}
-    if isinstance(redo, str) or (redo is not None and not hasattr(redo, "__iter__")):
-        raise TypeError(f"redo is {redo!r}: give a list of the calls' numbers")
-    try:
-        return range(len(variables)) if redo is None else [positions[one] for one in redo]
-    except KeyError as error:
-        raise ValueError(f"redo names the call {error}, which this map does not have") from None
-
-
-@contextlib.contextmanager
-def connected(op: str, options: dict[str, Any]) -> Iterator[Connection]:
-    """Yields the current cluster's connection if it is free, and otherwise a pooled one."""
-    kept = _clusters.current() if op == "compute" else None
-    if kept is None and getattr(sys.modules.get("distributed.client"), "_global_clients", None):
-        warn("the map starts its own workers: it does not use Dask's client")
-    if kept is not None and kept.in_use.acquire(blocking=False):
-        try:
-            yield kept
-        finally:
-            if kept.cluster is None:
-                kept.close()
-            kept.in_use.release()
-        return
-    if kept is not None and not options.get("local"):
-        options["client"] = kept.cluster
-    with _pool.borrowed(starts_workers=True) as connection:
-        try:
-            yield connection
-        finally:
-            if connection.cluster is not None:
-                _clusters.Cluster(connection)

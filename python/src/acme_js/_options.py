@@ -5,6 +5,7 @@ from __future__ import annotations
 import difflib
 import math
 import os
+import random
 from collections.abc import Iterable, Mapping
 from typing import Any
 
@@ -115,3 +116,15 @@ def _milliseconds(name: str, seconds: Any) -> Any:
     if isinstance(seconds, str):
         raise TypeError(f"{name} is {seconds!r}: give a number of seconds")
     return seconds * 1000
+
+
+def new_seed() -> int:
+    """Returns a random seed without advancing the global generator."""
+    return random.Random().getrandbits(31)
+
+
+def initializer_of(options: dict[str, Any]) -> tuple[Any, tuple[Any, ...]]:
+    initializer, args = options.get("initializer"), tuple(options.get("initargs", ()))
+    if initializer is None and args:
+        raise TypeError("initargs are the arguments of an initializer: give initializer= too")
+    return initializer, args

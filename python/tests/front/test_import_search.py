@@ -12,7 +12,7 @@ from typing import Any
 from unittest import mock
 
 from _acme.importing.places import OWN_FOLDER
-from acme_js._program._modules import UsersModules
+from acme_js._user_code._modules import UsersModules
 
 FILES = {
     "model.py": "import sys, numpy, distutils\nsys.path.insert(0, 'lib')\nimport far, space.a.leaf",

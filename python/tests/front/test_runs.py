@@ -88,7 +88,8 @@ class Runs(unittest.TestCase):
     def test_a_map_that_cannot_write_its_pickles_releases_the_run(self):
         pmap = ParallelMap(lambda x: x, [1], output_dir="out", local=True, n_workers=1)
         pmap.compute()
-        with mock.patch("acme_js._pickling._archive.Archive.write", side_effect=OSError("disk full")):
+        write = "acme_js._pickling._archive.ArchiveWriter.write"
+        with mock.patch(write, side_effect=OSError("disk full")):
             self.assertRaisesRegex(OSError, "disk full", pmap.compute)
         tidied = acme("results", "out", "--tidy")
         self.assertEqual(tidied.returncode, 0, tidied.stderr)

@@ -55,7 +55,7 @@ interface ProcessUsage {
   readonly keptBytes: number;
 }
 
-/** What a process has done with files since its last answer, as `observe.py` reports it. */
+/** What a process has done with files since its last answer, as `reports.py` describes it. */
 export interface ProcessFiles {
   /** The unfiltered records of the preloaded library, followed by those of Python's hooks. */
   readonly records: string;

@@ -1,4 +1,14 @@
-"""Decides whether a map's named inputs are passed as keyword arguments or as one dict."""
+"""Decides whether a map's named inputs are passed as keyword arguments or as one dict.
+
+Named inputs, and the row of a table, arrive as dicts at the end of a call's arguments. The
+function's signature decides. For ``{"rate": 0.1, "seed": 3}``:
+
+    def f(rate, seed)    is called as  f(rate=0.1, seed=3)
+    def f(config)        is called as  f({"rate": 0.1, "seed": 3})
+
+An input that only a decorator of the function has as a parameter is always passed by name.
+Dask's workers evaluate this file on its own, so it imports only the standard library.
+"""
 
 from __future__ import annotations
 
@@ -13,8 +23,9 @@ Arguments = tuple[Sequence[Any], Mapping[str, Any]]
 
 #: Set by `acme map`: how many of the last arguments are named inputs or the row of a table.
 NAMED_ARGUMENTS = "<named arguments>"
-#: Set by `acme map` for a single named input. Without it, f(x) receives the object { x } whole.
-LONE_INPUT = "<named inputs>"
+#: Set by `acme map` if there is exactly one named input. f(x) then receives the value of the input
+#: x, and not the dict {"x": value}.
+SINGLE_INPUT = "<named inputs>"
 #: How many decorators without functools.wraps are looked through.
 DECORATORS_MAX = 8
 
@@ -25,7 +36,7 @@ _VARIADIC = {inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD}
 def by_name(function: Function, args: Sequence[Any], keywords: Mapping[str, Any]) -> Arguments:
     """Expands a trailing dict into keyword arguments, unless the function expects the dict."""
     keywords = dict(keywords)
-    is_lone = keywords.pop(LONE_INPUT, False)
+    is_single_input = keywords.pop(SINGLE_INPUT, False)
     first_named = len(args) - keywords.pop(NAMED_ARGUMENTS, 0)
     if not args or not _has_names(args[-1]):
         return args, keywords
@@ -35,22 +46,31 @@ def by_name(function: Function, args: Sequence[Any], keywords: Mapping[str, Any]
     except (TypeError, ValueError):
         # Built-in functions may have no signature.
         return args, keywords
-    own = wrapper_options(layers) - signature.parameters.keys()
-    args, options = _split_off(own, args, first_named)
-    if options and len(args) == 1 and _has_names(args[0]):
-        is_lone = len(args[0]) == 1
+    decorator_parameters = wrapper_options(layers) - signature.parameters.keys()
+    args, for_decorators = _split_off(decorator_parameters, args, first_named)
+    if for_decorators and len(args) == 1 and _has_names(args[0]):
+        # Only the inputs that are left for the function count.
+        is_single_input = len(args[0]) == 1
     if args and _has_names(args[-1]):
-        args, keywords = _by_signature(signature, args, keywords, is_lone)
+        args, keywords = _by_signature(signature, args, keywords, is_single_input)
+    args, keywords = _expand_misplaced(signature, args, keywords, first_named)
+    for receiver, named, unset in whole_dicts(signature, args, keywords, first_named):
+        ignored = [name for name in unset if name in named]
+        if ignored:
+            raise TypeError(_ignored_text(ignored[0], receiver, named))
+    return args, {**keywords, **for_decorators}
+
+
+def _expand_misplaced(
+    signature: inspect.Signature, args: Sequence[Any], keywords: Mapping[str, Any], first_named: int
+) -> Arguments:
+    """Expands each remaining dict of named inputs that no parameter requires whole."""
     while len(args) > first_named and _has_names(args[-1]) and _is_misplaced(signature, args):
         twice = keywords.keys() & args[-1].keys()
         if twice:
             raise TypeError(f"{min(twice)} is both a column of the table and a named input")
         args, keywords = args[:-1], {**args[-1], **keywords}
-    for receiver, named, unset in whole_dicts(signature, args, keywords, first_named):
-        ignored = [name for name in unset if name in named]
-        if ignored:
-            raise TypeError(_ignored_text(ignored[0], receiver, named))
-    return args, {**keywords, **options}
+    return args, keywords
 
 
 def whole_dicts(
@@ -99,7 +119,7 @@ def _split_off(names: set[str], args: Sequence[Any], first_named: int) -> Argume
 
 
 def wrapper_options(layers: list[Function]) -> set[str]:
-    """Returns the keyword parameters of the wrappers themselves, given ``layers_of``."""
+    """Returns the keyword parameters of a function's decorators, given its ``layers_of``."""
     return {
         one.name
         for wrapper in with_wrapped(layers)[:-1]
@@ -139,11 +159,15 @@ def named_parameters(function: Function) -> list[inspect.Parameter]:
 
 
 def _has_names(value: Any) -> bool:
+    """Whether a value is a dict that could be expanded into keyword arguments."""
     return type(value) is dict and all(isinstance(name, str) for name in value)
 
 
 def _by_signature(
-    signature: inspect.Signature, args: Sequence[Any], keywords: Mapping[str, Any], is_lone: bool
+    signature: inspect.Signature,
+    args: Sequence[Any],
+    keywords: Mapping[str, Any],
+    is_single_input: bool,
 ) -> Arguments:
     """Decides from the signature whether to expand the trailing dict or pass it whole."""
     named = args[-1]
@@ -153,8 +177,10 @@ def _by_signature(
         receiver = list(signature.parameters)[len(args) - 2 :][:1]
         if receiver and receiver[0] in {**row, **named}:
             return args[:-2], {**keywords, **row, **named}
-    is_exact = is_lone and len(args) == 1 and named.keys() == signature.parameters.keys()
-    if not is_exact and _takes_dict(signature, args, keywords):
+    # f(x) could take the dict of a single input x, but means its value.
+    is_only_argument = is_single_input and len(args) == 1
+    wants_value = is_only_argument and named.keys() == signature.parameters.keys()
+    if not wants_value and _takes_dict(signature, args, keywords):
         return args, keywords
     return args[:-1], {**keywords, **named}
 
@@ -162,6 +188,7 @@ def _by_signature(
 def _takes_dict(
     signature: inspect.Signature, args: Sequence[Any], keywords: Mapping[str, Any]
 ) -> bool:
+    """Whether the function expects the trailing dict whole."""
     try:
         signature.bind(*args, **keywords)
     except TypeError:

@@ -31,7 +31,8 @@ from typing import Any
 from _acme import results, source
 from _acme.importing import modules
 from _acme.importing.places import OWN_FOLDER
-from _acme.observing import context_reads, native, observe, pools
+from _acme.observing import context_reads, native, pools
+from _acme.observing.reports import Reports
 from _acme.randomness import generators
 from _acme.randomness.streams import Streams
 from _acme.reusing.spare import Spare
@@ -201,7 +202,7 @@ class Calls:
             debugger.refuse_breakpoints()
         module = self._set_up_imports(spec)
         in_kernel = spec.get("pickled", {}).get("versions", {})
-        self.reports = observe.Reports(self._observer, self._finder, in_kernel, self._library)
+        self.reports = Reports(self._observer, self._finder, in_kernel, self._library)
         self.streams = Streams(module, spec)
         self.warned = Warned(spec.get("pickled", {}).get("warningFilters", ()))
         self._choose_function({**spec, "module": module})

@@ -10,7 +10,7 @@ import inspect
 import os
 import time
 import types
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 import numpy
@@ -112,3 +112,14 @@ def _environment(variables: dict[str, str]) -> Iterator[None]:
         for name in variables:
             os.environ.pop(name, None)
         os.environ.update(before)
+
+
+def chosen_positions(variables: list[dict[str, str]], redo: Any) -> Sequence[int]:
+    """The positions of the calls whose numbers are in ``redo``, or of all calls."""
+    positions = {int(one["ACME_TASK_ID"]): at for at, one in enumerate(variables)}
+    if isinstance(redo, str) or (redo is not None and not hasattr(redo, "__iter__")):
+        raise TypeError(f"redo is {redo!r}: give a list of the calls' numbers")
+    try:
+        return range(len(variables)) if redo is None else [positions[one] for one in redo]
+    except KeyError as error:
+        raise ValueError(f"redo names the call {error}, which this map does not have") from None

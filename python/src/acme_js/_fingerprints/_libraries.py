@@ -24,7 +24,7 @@ import cloudpickle
 import numpy
 
 from _acme.pickling import definitions, lost_state
-from acme_js._program._modules import portable_path
+from acme_js._user_code._modules import portable_path
 
 #: An xarray variable up to this size is compared by its values, whether it is loaded or not. A
 #: larger one that is still on disk is compared by its file and selection.

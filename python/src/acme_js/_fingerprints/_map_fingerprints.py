@@ -12,9 +12,11 @@ import numpy
 from _acme.joblib_call import JoblibCall
 from _acme.kernel.settings import LIBRARIES
 from acme_js._arguments import Calls
-from acme_js._fingerprints import _bytecode, _estimators
-from acme_js._fingerprints._fingerprint import Fingerprint, Fingerprints, joined
-from acme_js._program._reach import Reach
+from acme_js._fingerprints import _estimators
+from acme_js._fingerprints._digests import joined
+from acme_js._fingerprints._fingerprint import Fingerprint, Fingerprints
+from acme_js._user_code import _bytecode
+from acme_js._user_code._reach import Reach
 
 #: Longer strings are pickled instead of being written as literals.
 LITERAL_CHARS = 200

@@ -14,7 +14,7 @@ import numpy
 
 from _acme.kernel.archive import linked_entry
 from acme_js._arguments import Calls
-from acme_js._fingerprints._fingerprint import joined
+from acme_js._fingerprints._digests import joined
 from acme_js._pickling._archive_stores import MemoryArchive
 from acme_js._pickling._labels import LABEL_ENTRIES, labels_of
 from acme_js._pickling._objects import PickledMap

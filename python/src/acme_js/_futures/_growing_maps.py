@@ -19,13 +19,13 @@ from concurrent.futures import Future
 from typing import Any, NamedTuple
 
 from acme_js._arguments import Calls
+from acme_js._clusters import connected
 from acme_js._display import Display
 from acme_js._errors import AcmeError, warn
 from acme_js._futures._batch import Batch, Origin, PickledCall
 from acme_js._futures._buffer_files import BufferFiles
 from acme_js._futures._call_queue import Call, CallQueue
-from acme_js._map import connected, initializer_of, new_seed
-from acme_js._options import for_node
+from acme_js._options import for_node, initializer_of, new_seed
 from acme_js._pickling._objects import PickledMap
 from acme_js._serve._channel import Channel
 

@@ -14,6 +14,7 @@ from acme_js._joblib._calls import Callback, Item, map_of, refuse_writable_files
 from acme_js._joblib._errors import for_joblib
 from acme_js._joblib._folder import BlockFolder
 from acme_js._joblib._inputs import YieldedCalls
+from acme_js._joblib._parallel import ParallelCalls
 from acme_js._joblib._search import describe_search, record_search
 from acme_js._map import ParallelMap
 from acme_js._run import VALUES_AT_ONCE, Run
@@ -24,11 +25,8 @@ from acme_js._serve._connection import Connection
 CALLS_MAX = 1_000_000
 
 
-class StoredCalls:
-    """One call of ``Parallel``: :meth:`add` each batch, then :meth:`start`, at last :meth:`stop`.
-
-    ``nested`` has the backend and the ``n_jobs`` for a ``Parallel`` inside a call.
-    """
+class StoredCalls(ParallelCalls):
+    """Collects all calls before the first starts."""
 
     def __init__(
         self,
@@ -38,17 +36,13 @@ class StoredCalls:
         nested: tuple[Any, int | None],
         series: Callable[[], SeriesDisplay],
     ) -> None:
-        self._parallel, self._timeout = parallel, parallel.timeout
-        self._folder, self._options, self._nested, self._series = folder, options, nested, series
-        is_generated = getattr(parallel, "n_tasks", None) is None
-        self._inputs = YieldedCalls(folder.path, is_generated)
+        # With "all", joblib would ignore an exception of the generator and return an empty list.
+        super().__init__(parallel, options, nested, series, pre_dispatch=CALLS_MAX + 1)
+        self._folder = folder
+        self._inputs = YieldedCalls(folder.path, self._is_generated)
         #: Those that have not been called yet, by the position of their call.
         self._callbacks: dict[int, Callback] = {}
         self._stream: _Stream | None = None
-        # With "all", joblib would ignore an exception of the generator and return an empty list.
-        parallel.pre_dispatch = CALLS_MAX + 1
-        # joblib then passes each call on before the generator goes on, and may change its values.
-        parallel.batch_size = parallel._cached_effective_n_jobs = 1
 
     def add(self, items: Sequence[Item], callback: Callback) -> None:
         if len(self._callbacks) >= CALLS_MAX:
@@ -71,8 +65,7 @@ class StoredCalls:
                 if not self._parallel.return_generator:
                     pmap.compute()
                 else:
-                    # The map limits each call. joblib would also count the wait for a job.
-                    self._parallel.timeout = None
+                    self._suspend_timeout()
                     self._stream = _Stream(pmap, self._callbacks, self._raised)
                     return self._stream.start()
         except AcmeError as error:
@@ -93,7 +86,7 @@ class StoredCalls:
         if self._stream is not None:
             self._stream.stop()
         self._inputs.close()
-        self._parallel.timeout = self._timeout
+        self._restore_timeout()
         self._stream, self._callbacks = None, {}
 
     def _raised(self, error: AcmeError) -> BaseException:

@@ -18,6 +18,7 @@ from acme_js._joblib import _unfinished_fits
 from acme_js._joblib._calls import Callback, Item, map_of, refuse_writable_files
 from acme_js._joblib._errors import for_joblib
 from acme_js._joblib._inputs import YieldedCalls
+from acme_js._joblib._parallel import ParallelCalls
 
 #: Inputs are read ahead up to this many calls, or this many bytes once each job has two calls.
 AHEAD_CALLS, AHEAD_BYTES = 2000, 2**27
@@ -55,11 +56,8 @@ def _is_same(one: Any, other: Any) -> bool:
     return one is other or (isinstance(one, (str, int, float)) and one == other)
 
 
-class StreamedCalls:
-    """One call of ``Parallel``: :meth:`add` each batch, then :meth:`start`, at last :meth:`stop`.
-
-    Calls are pickled in groups, since that hashes the arrays which they share only once.
-    """
+class StreamedCalls(ParallelCalls):
+    """Pickles calls in groups, since that hashes the arrays which they share only once."""
 
     def __init__(
         self,
@@ -69,10 +67,9 @@ class StreamedCalls:
         nested: tuple[Any, int | None],
         series: Callable[[], SeriesDisplay],
     ) -> None:
-        self._parallel, self._timeout = parallel, parallel.timeout
-        self._idle, self._options, self._nested, self._series = idle, options, nested, series
-        self._is_generated = getattr(parallel, "n_tasks", None) is None
-        self._least_calls = 2 * parallel._cached_effective_n_jobs
+        super().__init__(parallel, options, nested, series, pre_dispatch=1)
+        self._idle = idle
+        self._least_calls = 2 * self._n_jobs
         self._inputs = YieldedCalls(None, self._is_generated)
         #: Those of the calls in ``_inputs``.
         self._callbacks: list[Callback] = []
@@ -83,8 +80,6 @@ class StreamedCalls:
         self._maps: GrowingMaps | None = None
         self._thread: threading.Thread | None = None
         self._progress = dict.fromkeys(("total", "done", "failed", "resumed"), 0)
-        # joblib then passes each call on before the generator goes on, and may change its values.
-        parallel.pre_dispatch = parallel.batch_size = parallel._cached_effective_n_jobs = 1
 
     def add(self, items: Sequence[Item], callback: Callback) -> None:
         [item] = items
@@ -104,8 +99,7 @@ class StreamedCalls:
         self._display = PartDisplay(self._submit(), series)
         if not self._parallel.return_generator:
             return self._deliver_all()
-        # The map limits each call. joblib would also count the wait for a job.
-        self._parallel.timeout = None
+        self._suspend_timeout()
         self._thread = threading.Thread(target=self._deliver_all, name="acme map", daemon=True)
         self._thread.start()
 
@@ -118,7 +112,7 @@ class StreamedCalls:
         if self._thread is not None:
             self._thread.join()
         self._inputs.close()
-        self._parallel.timeout = self._timeout
+        self._restore_timeout()
         maps, self._maps, idle = self._maps, None, self._idle()
         if maps is not None and idle is not None and not self._open:
             idle.keep((self._options, maps))

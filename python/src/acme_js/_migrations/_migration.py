@@ -17,10 +17,10 @@ import types
 from typing import Any, NamedTuple
 
 from _acme.kernel.settings import LIBRARIES
-from acme_js._fingerprints._fingerprint import Fingerprints
 from acme_js._fingerprints._map_fingerprints import MapFingerprints, Settings
 from acme_js._generators import with_states
 from acme_js._migrations import _fingerprint_0_3
+from acme_js._migrations._former_rules import Fingerprints04, Fingerprints05
 
 #: The format of the archive and the fingerprints.
 FORMAT = 3
@@ -54,7 +54,7 @@ def migrate(
     states = [] if "streams" in stored else states
     if now.found.has_resolved_configs or now.found.dropped_effort or states:
         with with_states(states):
-            unresolved = MapFingerprints(now.definition, Fingerprints(resolves_configs=False))
+            unresolved = MapFingerprints(now.definition, Fingerprints05())
     if (began := _format_of_results(stored)) == FORMAT:
         return None if unresolved is now else _from_0_5(stored, unresolved, settings)
     parts, references = _former_fingerprints(stored, unresolved, began)
@@ -107,8 +107,7 @@ def _former_fingerprints(
     """Returns the code parts, or None if the stored run cannot have them, and the references."""
     # A run of 0.3.0 that 0.4.0 has continued stores the fingerprints of the latter.
     if now.found.has_emptied_caches and (began == 2 or stored.get("format") == 2):
-        found = Fingerprints(empties_caches=False, resolves_configs=False)
-        old = MapFingerprints(now.definition, found)
+        old = MapFingerprints(now.definition, Fingerprints04())
         # Some caches may have been empty then, and others filled as they are now.
         same = {k: one for k, one in now.code_parts.items() if stored["parts"].get(k) == one}
         return {**old.code_parts, **same}, old.references

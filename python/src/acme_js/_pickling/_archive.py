@@ -24,7 +24,8 @@ from _acme.kernel.archive import linked_entry
 from _acme.pickling import pickler
 from acme_js._arguments import Calls
 from acme_js._fingerprints import _arrays
-from acme_js._fingerprints._fingerprint import Fingerprints, has_identity
+from acme_js._fingerprints._fingerprint import Fingerprints
+from acme_js._fingerprints._walk import has_identity
 from acme_js._pickling import _reducers
 from acme_js._pickling._archive_stores import FolderArchive, MemoryArchive
 from acme_js._program._surroundings import Surroundings

@@ -33,7 +33,8 @@ def reduce(value: Any) -> Any:
         return object.__new__, (type(value),), {**vars(value), "mmap": ticks}
     if "torch.Tensor" in names and value.is_leaf and value.grad is not None:
         gradient = Call(setattr, value, "grad", value.grad)
-        return pickler.with_steps(*value.__reduce_ex__(5), [gradient])
+        make, args = value.__reduce_ex__(5)
+        return pickler.with_steps(make, args, [gradient])
     if "transformers.GenerationConfig" in names and is_as_loaded(value):
         # The hash of a string differs between processes, so the copy would count as modified.
         restore = Call(dict.update, Call(vars, value), vars(value))

@@ -1,1 +1,1 @@
-"""Finds what calls need of the user's program: its modules, their state, and its set-up."""
+"""Finds what the program has done so far that calls need too: module state and library set-up."""

@@ -21,12 +21,12 @@ from _acme.pickling import definitions
 from _acme.randomness import generators
 from acme_js._program._history import program_stack
 from acme_js._program._library_reach import absolute_imports
-from acme_js._program._module_files import ModuleFile, process_start
-from acme_js._program._modules import UsersModules
-from acme_js._program._reach import Reach, Variable, imported_by
 from acme_js._program._snapshots import Place
-from acme_js._program._source_uses import Function, Source, Statement, Uses, followed, parse
 from acme_js._script import program_texts
+from acme_js._user_code._module_files import ModuleFile, process_start
+from acme_js._user_code._modules import UsersModules
+from acme_js._user_code._reach import Reach, Variable, imported_by
+from acme_js._user_code._source_uses import Function, Source, Statement, Uses, followed, parse
 
 #: How many parsed cells are cached.
 CELLS_MAX = 10_000

@@ -18,8 +18,8 @@ from typing import Any
 
 from _acme.importing.modules import StoredModules
 from _acme.importing.places import Places
-from acme_js._program._modules import UsersModules
 from acme_js._program._snapshots import Place, Snapshot, Snapshots
+from acme_js._user_code._modules import UsersModules
 
 #: After this time, the values count as stored by the program.
 IMPORT_SECONDS_MAX = 600

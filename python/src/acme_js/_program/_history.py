@@ -16,14 +16,14 @@ from typing import Any
 
 from _acme.importing.versions import members_of
 from _acme.pickling import definitions
-from acme_js._program._statements import (
+from acme_js._script import program_texts, text_of
+from acme_js._user_code._statements import (
     Condition,
     Statement,
     evaluated_nodes,
     statements_of,
     without_magic,
 )
-from acme_js._script import program_texts, text_of
 
 #: How deep calls of the user's functions are followed.
 CALL_DEPTH_MAX = 4

@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from _acme.importing.versions import members_of
 from _acme.pickling import definitions
 from acme_js._fingerprints._fingerprint import Fingerprints
-from acme_js._program._source_uses import parse
-from acme_js._program._statements import SOURCES_MAX
+from acme_js._user_code._source_uses import parse
+from acme_js._user_code._statements import SOURCES_MAX
 
 
 class LibraryReach:

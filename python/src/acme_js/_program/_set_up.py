@@ -19,7 +19,8 @@ from typing import Any, NamedTuple
 from _acme.importing.versions import members_of
 from _acme.kernel import set_up
 from _acme.pickling import definitions
-from acme_js._fingerprints._fingerprint import Fingerprints, joined
+from acme_js._fingerprints._digests import joined
+from acme_js._fingerprints._fingerprint import Fingerprints
 from acme_js._program import _setters
 from acme_js._program._history import UNKNOWN, Event, History
 from acme_js._program._library_reach import LibraryReach, absolute_imports
@@ -208,7 +209,7 @@ def _root_of(value: Any, imports: dict[str, None]) -> _Chain | None:
     if issubclass(type(value), types.ModuleType):
         name, library = members_of(value).get("__name__"), _setters.library_of(value)
         start = f"import {name} as _root"
-        return _Chain(library, start, root, name) if library else None
+        return _Chain(library, start, root, str(name)) if library else None
     if value is UNKNOWN or type(value) in definitions.PLAIN:
         return None
     for name in imports:

@@ -11,8 +11,8 @@ import types
 from typing import Any
 
 from _acme.pickling import definitions
-from acme_js._program._source_uses import parse
-from acme_js._program._statements import SOURCES_MAX
+from acme_js._user_code._source_uses import parse
+from acme_js._user_code._statements import SOURCES_MAX
 
 #: How deep the calls of a function with a setter's name are searched for writes.
 SETTER_DEPTH = 3

@@ -17,8 +17,9 @@ from typing import Any, NamedTuple
 
 from _acme import module_state
 from _acme.pickling import definitions
-from acme_js._fingerprints import _bytecode
-from acme_js._fingerprints._fingerprint import Fingerprints, joined
+from acme_js._fingerprints._digests import joined
+from acme_js._fingerprints._fingerprint import Fingerprints
+from acme_js._user_code import _bytecode
 
 #: Deeper objects, and dicts with more entries, are compared and sent whole.
 DEPTH_MAX = 5

@@ -18,12 +18,13 @@ from _acme import module_state
 from _acme.pickling import definitions, pickler
 from _acme.randomness import generators
 from acme_js._errors import AcmeError
-from acme_js._fingerprints._fingerprint import Fingerprints, has_identity
+from acme_js._fingerprints._fingerprint import Fingerprints
+from acme_js._fingerprints._walk import has_identity
 from acme_js._program._authors import Authors, assigned_by, is_constant
 from acme_js._program._fresh_import import Imported, freshly_imported
-from acme_js._program._module_files import ModuleFile
-from acme_js._program._reach import Reach, origin_of
 from acme_js._program._snapshots import UNSENDABLE, Place, Snapshot, Snapshots
+from acme_js._user_code._module_files import ModuleFile
+from acme_js._user_code._reach import Reach, origin_of
 
 _NOT_REMOVED = (module_state.VALUE, module_state.RESULT)
 

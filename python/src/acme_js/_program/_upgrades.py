@@ -11,7 +11,7 @@ import time
 from collections.abc import Container, Iterator, Mapping
 
 from _acme.importing import versions
-from acme_js._program._module_files import process_start
+from acme_js._user_code._module_files import process_start
 
 #: How long a new interpreter may take to import a package.
 IMPORT_SECONDS_MAX = 120

@@ -14,7 +14,7 @@ from _acme.importing import search_path
 from _acme.importing.imports import Search
 from _acme.importing.modules import StoredModules
 from _acme.importing.places import Places
-from acme_js._program._module_files import ModuleFile
+from acme_js._user_code._module_files import ModuleFile
 
 _OWN_PACKAGES = ("acme_js", "acme_dask", "acme_abcpy", "__main__", "__mp_main__")
 

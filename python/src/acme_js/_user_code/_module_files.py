@@ -21,8 +21,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from _acme.pickling import definitions
-from acme_js._fingerprints import _bytecode
-from acme_js._program._source_uses import Source, Statement, parse
+from acme_js._user_code import _bytecode
+from acme_js._user_code._source_uses import Source, Statement, parse
 
 #: How many parsed files are cached.
 FILES_MAX = 2000

@@ -7,7 +7,7 @@ import functools
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from acme_js._program._source_uses import parse
+from acme_js._user_code._source_uses import parse
 
 #: How many cells, files and functions have their statements cached.
 SOURCES_MAX = 10_000

@@ -16,8 +16,8 @@ from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
 from _acme.pickling import definitions
-from acme_js._program._module_files import ModuleFile
-from acme_js._program._modules import UsersModules
+from acme_js._user_code._module_files import ModuleFile
+from acme_js._user_code._modules import UsersModules
 
 #: How many objects inside one value are searched for functions, classes and modules.
 OBJECTS_MAX = 5000

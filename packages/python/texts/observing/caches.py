@@ -1,0 +1,82 @@
+"""Finds the files whose content a call gets from a cached function, without opening them."""
+
+from __future__ import annotations
+
+import functools
+import itertools
+import sys
+import types
+import weakref
+from collections.abc import Callable
+from typing import Any
+
+from _acme.importing.places import Places
+
+
+class Caches:
+    """Tracks the functions with ``functools.lru_cache`` or ``cache`` that have opened files.
+
+    A later call can use such a file's content without opening it. Only the hit count reveals this.
+    """
+
+    _KIND = type(functools.lru_cache(len))
+
+    def __init__(self, places: Places) -> None:
+        self._places = places
+        self._reports: weakref.WeakKeyDictionary[Any, dict[str, Any]] = weakref.WeakKeyDictionary()
+        #: The caches of the user's functions, and their misses when they were last checked.
+        self._misses: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()
+        self._numbers = itertools.count()
+        #: The caches, by the file and line of the function that they wrap.
+        self._by_place: dict[tuple[str, int], weakref.WeakSet[Any]] = {}
+
+    def install(self) -> None:
+        """Hooks ``update_wrapper`` to find every new cache, even on methods and closures."""
+        original = functools.update_wrapper
+
+        @functools.wraps(original)
+        def update_wrapper(wrapper: Any, wrapped: Any, *args: Any, **keywords: Any) -> Any:
+            code = getattr(wrapped, "__code__", None) if type(wrapper) is self._KIND else None
+            if isinstance(code, types.CodeType):
+                place = (code.co_filename, code.co_firstlineno)
+                self._by_place.setdefault(place, weakref.WeakSet()).add(wrapper)
+                if self._places.is_users_source(code.co_filename) is not False:
+                    self._misses[wrapper] = 0
+            return original(wrapper, wrapped, *args, **keywords)
+
+        vars(functools)["update_wrapper"] = update_wrapper
+
+    def note(self, path: str) -> None:
+        """Adds a file to the caches whose functions are running now."""
+        frame: types.FrameType | None = sys._getframe()
+        while frame is not None:
+            place = (frame.f_code.co_filename, frame.f_code.co_firstlineno)
+            for cache in list(self._by_place.get(place, ())):
+                self._add(cache, [path])
+            frame = frame.f_back
+
+    def note_unplaced(self, find_paths: Callable[[], list[str]]) -> None:
+        """Adds files that compiled code has opened to each cache of the user's that had a miss."""
+        misses = {cache: cache.cache_info().misses for cache in list(self._misses)}
+        missed = [cache for cache, count in misses.items() if count != self._misses[cache]]
+        if missed and (paths := find_paths()):
+            self._misses.update(misses)
+            for cache in missed:
+                self._add(cache, paths)
+
+    def _add(self, cache: Any, paths: list[str]) -> None:
+        if cache not in self._reports:
+            self._reports[cache] = {"id": next(self._numbers), "hits": 0, "paths": []}
+        self._reports[cache]["paths"].extend(paths)
+
+    def take(self) -> list[dict[str, Any]]:
+        """The hits and the new files of each cache since the last time."""
+        taken = []
+        for cache, before in list(self._reports.items()):
+            hits = cache.cache_info().hits
+            # `cache_clear` resets the count.
+            new_hits = hits - before["hits"] if hits >= before["hits"] else hits
+            if new_hits > 0 or before["paths"]:
+                taken.append({**before, "hits": new_hits})
+            before.update(hits=hits, paths=[])
+        return taken

@@ -1,0 +1,39 @@
+"""Takes over a joblib ``Parallel`` for one call of it, whether its calls are stored or streamed."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from acme_js._display import SeriesDisplay
+
+
+class ParallelCalls:
+    """One call of ``Parallel``: ``add`` each batch, then ``start``, at last ``stop``.
+
+    ``nested`` has the backend and the ``n_jobs`` for a ``Parallel`` inside a call. joblib reads
+    ``pre_dispatch`` calls from its input before ``start``.
+    """
+
+    def __init__(
+        self,
+        parallel: Any,
+        options: dict[str, Any],
+        nested: tuple[Any, int | None],
+        series: Callable[[], SeriesDisplay],
+        pre_dispatch: int,
+    ) -> None:
+        self._parallel, self._timeout = parallel, parallel.timeout
+        self._options, self._nested, self._series = options, nested, series
+        self._is_generated = getattr(parallel, "n_tasks", None) is None
+        self._n_jobs: int = parallel._cached_effective_n_jobs
+        parallel.pre_dispatch = pre_dispatch
+        # joblib then passes each call on before the generator goes on, and may change its values.
+        parallel.batch_size = parallel._cached_effective_n_jobs = 1
+
+    def _suspend_timeout(self) -> None:
+        """The map limits each call. joblib would also count the wait for a job."""
+        self._parallel.timeout = None
+
+    def _restore_timeout(self) -> None:
+        self._parallel.timeout = self._timeout
