@@ -370,9 +370,10 @@ class ParallelMap:
         is_temporary: bool,
     ) -> Any:
         """Claims a folder, and writes the pickles there. Takes the folder's ``options`` out."""
-        wish = {k: options.pop(k) for k in ("outputDir", "cleanupThresholdDays") if k in options}
         request = {"op": "place", "function": self._name, "isTemporary": is_temporary}
-        place = connection.ask({**request, **wish}, display)
+        for name in options.keys() & {"outputDir", "cleanupThresholdDays"}:
+            request[name] = options.pop(name)
+        place = connection.ask(request, display)
         try:
             pickled.write(place["objects"], not is_temporary and options.get("fsync", True))
             self._written(connection)
