@@ -13,6 +13,7 @@ from unittest import mock
 import numpy as np
 import pandas as pd
 
+from _acme import joblib_call, module_state
 from _acme.pickling import pickler
 from acme_js._fingerprints._fingerprint import Fingerprints
 
@@ -217,3 +218,21 @@ class Subclasses(unittest.TestCase):
         before = of(series)
         with mock.patch.dict(copyreg.dispatch_table, {pd.Series: lambda _: (int, (1,))}):
             self.assertNotEqual(of(series), before)
+
+
+class StoredNames(unittest.TestCase):
+    def test_what_stored_runs_name_is_defined_where_it_was(self):
+        """Moving one of these would break stored pickles, and change fingerprints."""
+        import acme_js
+
+        homes = {
+            joblib_call.JoblibCall: "_acme.joblib_call",
+            joblib_call.Absent: "_acme.joblib_call",
+            module_state.assign: "_acme.module_state",
+            acme_js.ParallelMap: "acme_js._map",
+            acme_js.open_run: "acme_js._run",
+            acme_js.each: "acme_js._arguments",
+            acme_js.MapError: "acme_js._errors",
+            acme_js.Executor: "acme_js._executor",
+        }
+        self.assertEqual({one: one.__module__ for one in homes}, homes)

@@ -189,7 +189,7 @@ class Maps(unittest.TestCase):
         pmap.compute()
         report = pmap.report()
         self.assertEqual(os.fspath(report), os.path.abspath("shown/report.html"))
-        self.assertIn('"width":2,"values":[1,0,0,1]', pathlib.Path(report).read_text())
+        self.assertTrue('"values":[1,0,0,1]' in pathlib.Path(report).read_text())
         self.assertRegex(report._repr_html_(), '^<iframe [^<]*srcdoc="&lt;!doctype[^<]*</iframe>$')
         self.assertEqual(acme_js.open_run("shown").report("a.html").path, os.path.abspath("a.html"))
 

@@ -170,7 +170,8 @@ def split_stacked(value: Any, stacked: dict[str, Any]) -> Iterator[tuple[Path, A
     if isinstance(value, (list, tuple)) and not _is_one_output(value, stacked):
         entries = fields.entries_of(value if isinstance(value, tuple) else tuple(value), True)
         if entries is None:
-            raise NoArrayError(f"has more than {fields.FIELDS_MAX} outputs")
+            # They are too many for the columns of the table.
+            entries = {f"result_{at}": one for at, one in enumerate(value)}
         first, *others = (((name,), entry) for name, entry in entries.items())
     yield first[0], _in_slot(first[1], stacked)
     for path, entry in others:
