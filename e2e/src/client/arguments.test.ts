@@ -131,15 +131,12 @@ const table: Record<string, [call: () => unknown, ...wrong: unknown[][]]> = {
   attachCluster: [() => acme.attachCluster, [], [5], [{}]],
   cancelJobs: [() => acme.cancelJobs, [], [5]],
   registerClusterProvider: [() => acme.registerClusterProvider, [], [5], [{}]],
-  clusterOfStarter: [() => acme.clusterOfStarter, [5], [{ foo: 1 }]],
-  provideCluster: [() => acme.provideCluster, [5], [{ foo: 1 }]],
   registerClass: [() => acme.registerClass, [], [5], [Map, { encode: 5 }]],
   registerByValue: [() => acme.registerByValue, [], [5]],
   importFunction: [() => acme.importFunction, [], [5], ["./x.mjs"]],
   perWorker: [() => acme.perWorker, [], [5]],
   task: [() => acme.task, [], [f], [f, { by: "x" }], [f, "value"]],
   explainFunction: [() => acme.explainFunction, [], [5]],
-  askUser: [() => acme.askUser, [], ["what?"], [{}]],
   "new ParallelMap": [() => made(ParallelMap as never), [], [5]],
   "compute of a map": [
     () => map().compute.bind(map()),
@@ -163,7 +160,6 @@ const table: Record<string, [call: () => unknown, ...wrong: unknown[][]]> = {
   waitForRun: [() => acme.waitForRun, [], [5]],
   describeRun: [() => acme.describeRun, [], [5]],
   listRuns: [() => acme.listRuns, [{ limit: 0 }]],
-  workingFolderOf: [() => acme.workingFolderOf, [], [5]],
   updateContainer: [() => acme.updateContainer, [], [5]],
   tidy: [() => acme.tidy, [], [5]],
   writeReport: [() => acme.writeReport, [], [5]],
@@ -228,7 +224,7 @@ const methodsWithOptions = (name: string, kind: Methods & { prototype: Methods }
       }),
   );
 
-const classes = Object.entries(acme).filter(([, value]) => /^class\b/.test(String(value)));
+const classes = Object.entries(acme).filter(([value]) => /^class\b/.test(String(value)));
 
 const codes = /^(BAD_ARGUMENT|JOB_OPTION|LOCAL_CLUSTER|NOT_CALLABLE)$/;
 const helps = /give |there (are|is)|as in |such as |say |write |pass |not a whole number|of /;
@@ -268,8 +264,8 @@ test("accepts unambiguous shorthands, such as one future in place of a list", as
 
 test("the table of invalid arguments covers every public function", () => {
   const without = [
-    ...["getTaskContext", "hasTerminal", "queuedJobs", "secede", "currentClient", "clientOfTask"],
-    ...["tuple", "shared", "isAcmeError", "readLauncher", "soloCommunicator", "sparkLauncherPath"],
+    ...["getTaskContext", "queuedJobs", "secede", "currentClient", "clientOfTask"],
+    ...["tuple", "shared", "isAcmeError", "soloCommunicator"],
   ];
   const missing = Object.entries(acme).filter(([name, value]) => {
     const isFunction = typeof value === "function" && !/^class\b/.test(String(value));

@@ -67,11 +67,15 @@ it("every package can be published, and nothing else can", () => {
 
 it("the npm packages and the Python package have one version", () => {
   const inFile = (path: string) =>
-    [path, /^_*version_* = "(.*)"$/m.exec(readSource(path).text)?.[1]] as const;
+    [
+      path,
+      /^(?:_*version_*|export const release) = "(.*)";?$/m.exec(readSource(path).text)?.[1],
+    ] as const;
   const versions = [
     ...packages
       .filter(({ folder }) => folder.startsWith("packages/"))
       .map(({ folder, manifest }) => [`${folder}/package.json`, manifest.version] as const),
+    inFile("packages/protocol/src/release.ts"),
     inFile("python/pyproject.toml"),
     inFile("python/src/acme_js/__init__.py"),
   ];

@@ -14,7 +14,14 @@ it("refuses requests without a token, and never reveals the token", async () => 
   const ask = async (path: string, headers: Record<string, string> = {}) =>
     (await fetch(pageUrl + path, { headers })).status;
   expect(await ask("/health")).toBe(200);
-  for (const path of ["/", "/status", "/status.js", "/status.css", "/status.json", "/metrics"]) {
+  for (const path of [
+    "/",
+    "/status",
+    "/dashboard.js",
+    "/dashboard.css",
+    "/status.json",
+    "/metrics",
+  ]) {
     expect([path, await ask(path)]).toEqual([path, 401]);
     expect([path, await ask(path, { authorization: "Bearer x" })]).toEqual([path, 401]);
     expect([path, await ask(path, { authorization: `Bearer ${token}` })]).toEqual([path, 200]);

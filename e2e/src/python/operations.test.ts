@@ -370,7 +370,7 @@ if __name__ == "__main__":
     keys = [future.key for future in futures]
     while None in client.sync(client.scheduler.get_task_status, keys=keys).values():
         time.sleep(0.1)
-    open("unfolded", "w").close()
+    open("materialized", "w").close()
     print(client.gather(futures))
     client.close()
 `;
@@ -393,7 +393,9 @@ describe("an unmodified client that administers unmodified workers", () => {
   it("uploads a file before there are workers", { timeout: 300_000 }, async (context) => {
     await using site = await pythonSite(context, { python: "own" });
     const printed = site.run(uploading);
-    await expect.poll(() => existsSync(site.home.file("unfolded")), { timeout: 60_000 }).toBe(true);
+    await expect
+      .poll(() => existsSync(site.home.file("materialized")), { timeout: 60_000 })
+      .toBe(true);
     await site.startWorkers(1);
     expect(await printed).toBe("[0, 9, 18]");
   });

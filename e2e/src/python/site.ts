@@ -90,8 +90,8 @@ class PythonSite implements AsyncDisposable {
     const where = ["--name", "python", "--port", "0", "--no-dashboard"];
     const plain = insecure ? ["--insecure"] : [];
     const own = helper === "own" ? python : helper;
-    const unfolds = own === undefined ? [] : ["--python", own];
-    const args = [...where, ...plain, ...unfolds, ...schedulerArgs];
+    const materializes = own === undefined ? [] : ["--python", own];
+    const args = [...where, ...plain, ...materializes, ...schedulerArgs];
     this.scheduler = command("scheduler", args, [], { env: this.#env });
   }
 

@@ -1,7 +1,7 @@
 // Loops of `submit` and `compute` in a Python client. Each graph has its own outcome although most
 // are materialized in batches, and none waits for a worker that cannot answer.
 
-import { runFields, UnfoldedReader } from "@acme/python";
+import { MaterializedReader, runFields } from "@acme/python";
 import { execa } from "execa";
 import { expect, it } from "vitest";
 import { pythonFor, pythonSite } from "./site.js";
@@ -119,7 +119,7 @@ it("a worker answers a request whose fields are all bytes", async (context) => {
   const { function: called, kwargs } = runFields({ token: 1 });
   const input = [called, kwargs].map((bytes) => Buffer.from(bytes).toString("hex")).join(" ");
   const { stdout } = await execa(pythonFor(context), ["-c", answering], { input });
-  expect(() => new UnfoldedReader().take(Buffer.from(stdout, "hex"))).toThrow("has forgotten");
+  expect(() => new MaterializedReader().take(Buffer.from(stdout, "hex"))).toThrow("has forgotten");
 });
 
 const importing = `

@@ -52,7 +52,7 @@ export class PythonClient {
 
   submit(tasks: readonly Task[], desired: readonly TaskKey[]): void {
     if (this.#socket === null) return;
-    const frames = [this.#world.unfolder.fold(tasks)];
+    const frames = [this.#world.materializer.pickle(tasks)];
     const expr_ser = new Serialized({ serializer: "pickle" }, frames);
     for (const key of desired) this.held.set(key, "pending");
     this.send({ op: "update-graph", keys: desired.map(wireKey), expr_ser });

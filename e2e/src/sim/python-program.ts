@@ -1,5 +1,5 @@
 // What the program of the simulated Python client does during the chaos: graphs that have to be
-// unfolded, and variables, queues, events, semaphores and locks under a few names that all use.
+// materialized, and variables, queues, events, semaphores and locks under a few names that all use.
 // Everything it asks has a time limit, so that everything is answered.
 import { type WireMap, wireKey } from "@acme/protocol";
 import type { PythonClient } from "./python-client.js";

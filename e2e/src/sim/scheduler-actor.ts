@@ -123,7 +123,7 @@ export class SchedulerActor {
       this.#links.delete(link);
     }
     for (const transfer of out.transfers) this.#transfer(transfer);
-    this.#world.unfolder.apply(out, this.process, (event) => this.#loop.post(event));
+    this.#world.materializer.apply(out, this.process, (event) => this.#loop.post(event));
     for (const { callId, address, request, timeoutMs } of out.calls) {
       const done = (reply: WireValue | null) => {
         if (reply === null) this.#loop.post({ type: "call-failed", callId, message: "no answer" });

@@ -4,11 +4,11 @@ import type { TaskKey } from "@acme/protocol";
 import type { Catalogue } from "./catalogue.js";
 import type { Clock } from "./clock.js";
 import type { Coverage } from "./coverage.js";
+import type { Materializer } from "./materializer.js";
 import type { Network } from "./network.js";
 import type { Plan } from "./plan.js";
 import type { Random } from "./random.js";
 import type { Trace } from "./trace.js";
-import type { Unfolder } from "./unfolder.js";
 
 export interface Surroundings {
   readonly plan: Plan;
@@ -17,7 +17,7 @@ export interface Surroundings {
   readonly trace: Trace;
   readonly network: Network;
   readonly catalogue: Catalogue;
-  readonly unfolder: Unfolder;
+  readonly materializer: Materializer;
   readonly coverage: Coverage;
   readonly clients: readonly {
     readonly id: string;

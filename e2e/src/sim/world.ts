@@ -5,6 +5,7 @@ import { Catalogue } from "./catalogue.js";
 import { ClientActor } from "./client-actor.js";
 import { Clock } from "./clock.js";
 import { type Coverage, newCoverage } from "./coverage.js";
+import { Materializer } from "./materializer.js";
 import { Network } from "./network.js";
 import { makePlan, type Plan, type PlanOptions } from "./plan.js";
 import { PythonClient } from "./python-client.js";
@@ -12,7 +13,6 @@ import { Random } from "./random.js";
 import { SchedulerActor } from "./scheduler-actor.js";
 import { Site } from "./site.js";
 import { Trace } from "./trace.js";
-import { Unfolder } from "./unfolder.js";
 import { Workload } from "./workload.js";
 
 /** Some day, in milliseconds since the epoch. */
@@ -31,7 +31,7 @@ export class World {
   /** Of the Python client, so that it changes nothing of what the others draw. */
   readonly pythonRandom: Random;
   readonly pythonWorkload: Workload;
-  readonly unfolder: Unfolder;
+  readonly materializer: Materializer;
   readonly coverage: Coverage = newCoverage();
   readonly scheduler: SchedulerActor;
   readonly sites: Site[];
@@ -54,7 +54,7 @@ export class World {
     this.workload = new Workload(this.random, this.catalogue, this.plan.temper);
     this.pythonRandom = new Random(options.seed + 0x5eed);
     this.pythonWorkload = pythonWorkload(this);
-    this.unfolder = new Unfolder(this);
+    this.materializer = new Materializer(this);
     this.scheduler = new SchedulerActor(this);
     this.sites = this.plan.sites.map((plan) => new Site(this, plan));
     this.clients = Array.from(

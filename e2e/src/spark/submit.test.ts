@@ -1,6 +1,6 @@
 // A program without cluster code, passed to spark-submit with two local executors.
 import { fileURLToPath } from "node:url";
-import { sparkLauncherPath } from "@acme/acme";
+import { sparkLauncherPath } from "@acme/jobqueue";
 import { execa } from "execa";
 import { beforeEach, expect, it } from "vitest";
 import { runsUnderSubmit } from "./contract.js";

@@ -15,16 +15,12 @@ export {
   UnknownLauncherError,
   WorldSizeError,
 } from "@acme/backend";
-// Internals that earlier versions exported keep working. Each has its own deprecation tag, because editors
-// ignore a tag on the whole export statement.
 export {
   AcmeError,
   ArgumentError,
   type ArgumentLists,
   type AskOptions,
   asCompleted,
-  /** @deprecated Internal. */
-  askUser,
   type CallArguments,
   type CallDetails,
   type CallDone,
@@ -69,12 +65,8 @@ export {
   type ContainerFields,
   cancelRun,
   cleanup,
-  /** @deprecated Internal tuning numbers, which may change. */
-  clientLimits,
   clientOfTask,
   clusterCleanup,
-  /** @deprecated Internal. */
-  clusterOfStarter,
   command,
   compute,
   consolidate,
@@ -112,8 +104,6 @@ export {
   Grid,
   getTaskContext,
   grid,
-  /** @deprecated Internal. */
-  hasTerminal,
   InputsChangedError,
   InterruptedError,
   importFunction,
@@ -141,14 +131,10 @@ export {
   type MapFailure,
   type MapFields,
   type MapJobOptions,
-  /** @deprecated Use `MapJobOptions`. */
-  type MapJobOptions as JobWish,
   type MapOptions,
   type MapProgress,
   type MapReport,
   MapRun,
-  /** @deprecated Internal tuning numbers, which may change. */
-  mapLimits,
   NoClusterError,
   NoResultError,
   NoRunError,
@@ -170,13 +156,7 @@ export {
   PythonValueError,
   type PythonWorkersOptions,
   perWorker,
-  /** @deprecated Internal tuning numbers, which may change. */
-  programLimits,
-  /** @deprecated Internal. */
-  provideCluster,
   python,
-  /** @deprecated Internal. */
-  type Question,
   Queue,
   type QueueOptions,
   type ReadTableOptions,
@@ -206,8 +186,6 @@ export {
   readResults,
   readSerialized,
   readTable,
-  /** @deprecated Internal tuning numbers, which may change. */
-  recordLimits,
   ref,
   registerByValue,
   registerClass,
@@ -259,8 +237,6 @@ export {
   type WriteReportOptions,
   wait,
   waitForRun,
-  /** @deprecated Internal. */
-  workingFolderOf,
   writeReport,
 } from "@acme/client";
 export {
@@ -315,16 +291,12 @@ export {
   SparkStartError,
   SubmitError,
   slurmClusterSetup,
-  /** @deprecated Run `acme spark launcher` instead. */
-  sparkLauncherPath,
   type WaitForWorkersOptions,
   WorldTooSmallError,
 } from "@acme/jobqueue";
 export {
   type Communicator,
   CommunicatorError,
-  /** @deprecated Internal. */
-  type Launcher,
   MPICluster,
   type MPIClusterEvents,
   type MPIClusterOptions,
@@ -333,8 +305,6 @@ export {
   type NumericArray,
   type Received,
   type Reduction,
-  /** @deprecated Internal. */
-  readLauncher,
   StuckTeamError,
   soloCommunicator,
   TeamLostError,

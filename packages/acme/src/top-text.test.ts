@@ -8,6 +8,9 @@ const status: Status = {
   ...{ workerCount: 300, functionCount: 2, timeLeftMs: 90_000, notices: [] },
   tasks: { waiting: 3, processing: 8, memory: 2 },
   ended: { finished: 1_204, erred: 1 },
+  totals: { done: 1_204, failed: 1, skipped: 0, open: 11 },
+  outcomes: [],
+  longest: [],
   memory: { usedBytes: 2 ** 30, heldBytes: 0, spilledBytes: 0, limitBytes: 2 ** 32 },
   loop: { busyMs: 0, longestStepMs: 0 },
   functions: [
@@ -62,7 +65,7 @@ it("names an overdue call and failed calls with the ends of their paths", () => 
   const call = { index: 4, error: "Error: row 4", traceback: "", inputs, worker: "", output: "" };
   const map = {
     ...{ id: "m", name: "fit", state: "running" as const, calls: 99, done: 61, failed: 37 },
-    ...{ startedMs: 0, endedMs: null, folder: null, container: null },
+    ...{ startedMs: 0, endedMs: null, folder: null, container: null, reportCommand: null },
     ...{ reused: 0, callMs: null, hasProfile: true },
     failures: [{ ...call, atMs: 1, attempt: 1, log: null }],
     kinds: [{ kind: "Error: row …", count: 37, firstMs: 1, lastMs: 2 }],

@@ -99,7 +99,7 @@ function headLines({ name, status }: Overview): string[] {
   const { workerCount, threads, busyThreads, memory, clients, timeLeftMs } = status;
   const limit = memory.limitBytes ? ` of ${formatBytes(memory.limitBytes)}` : "";
   const { done, failed, skipped, open } = getTotals(status);
-  const overdueText = status.longest?.some((run) => run.isOverdue) ? ", overdue" : "";
+  const overdueText = status.longest.some((run) => run.isOverdue) ? ", overdue" : "";
   const timeLeftText =
     timeLeftMs === null ? overdueText : `, about ${formatDuration(timeLeftMs)} left`;
   const skippedText = skipped === 0 ? "" : ` (${formatNumber(skipped)} due to failed dependencies)`;
@@ -148,7 +148,7 @@ function functionsSection({ functions, functionCount }: Status): Section {
 const inputsText = (inputs: string, { columns }: Size, reservedWidth: number): string =>
   shortenMiddle(inputs, Math.max(commandLimits.topInputChars, columns - reservedWidth - 1));
 
-function longestSection({ longest = [] }: Status, size: Size): Section {
+function longestSection({ longest }: Status, size: Size): Section {
   const row = ({ key, function: name, call, inputs, runningMs, usualMs }: LongRun): string[] => {
     const label = call === null ? key : `${name} call ${call}`;
     const reservedWidth = `${label}:   00h 00m 00s  000.00 ms`.length;

@@ -31,8 +31,6 @@ export { runCommand } from "./command/run-command.js";
 export { give } from "./command/start-program.js";
 export {
   type BuiltinValues,
-  /** @deprecated Use `BuiltinValues`. */
-  type BuiltinValues as CallFacts,
   fillText,
   fillWords,
   inputsNeeded,
@@ -61,6 +59,7 @@ export {
   scriptLimits,
   startLimits,
 } from "./limits.js";
+export type { CallJob, SentCalls } from "./map/call-job.js";
 export { awaitResult } from "./map/call-once.js";
 export { commandLine, filesNamedBy, pathsIn } from "./map/call-paths.js";
 export {
@@ -73,7 +72,7 @@ export { type ContextRules, CurrentCall } from "./map/current-call.js";
 export { ScriptWatch, type SubmittedScripts } from "./map/edited-scripts.js";
 export type { SentProgram } from "./map/enter-program.js";
 export { hashFile } from "./map/hash-file.js";
-export { type CallJob, returnResults, type SentCalls } from "./map/make-calls.js";
+export { returnResults } from "./map/make-calls.js";
 export { missedUsageIn } from "./map/missed-usage.js";
 export type { WatchRules } from "./map/session-watch.js";
 export { setUpExecutor } from "./map/set-up-executor.js";

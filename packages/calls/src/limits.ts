@@ -81,8 +81,6 @@ export const scriptLimits = Object.freeze({
    * that, the program is assumed to be saving the script itself.
    */
   repeatsAfterSaving: 2,
-  /** @deprecated Use `scriptCheckMs`. */
-  lookMs: 1_000,
 });
 
 /** Limits for observing the files of programs. */

@@ -115,10 +115,10 @@ export type {
 export type {
   CandidateJob,
   JobDemand,
-  JobKeeper,
   KeptCluster,
   RunJob,
   RunJobs,
+  RunProcess,
   SubmitObstacle,
 } from "./kept-cluster.js";
 export { clientLimits } from "./limits.js";
@@ -280,8 +280,6 @@ export type { WaitingSubmission } from "./parallel-map/status/waiting-submission
 export type {
   CallNeeds,
   MapJobOptions,
-  /** @deprecated Use `MapJobOptions`. */
-  MapJobOptions as JobWish,
   ProvideOptions,
 } from "./provide-options.js";
 export { callsPerGpu } from "./provide-options.js";

@@ -8,11 +8,11 @@ export interface KeptCluster {
   /** Where its jobs are recorded. */
   readonly folder: string;
   /** The process that starts the cluster. This field is never stored. */
-  readonly keeper?: JobKeeper | undefined;
+  readonly runProcess?: RunProcess | undefined;
 }
 
 /** @internal The process that started a detached run's cluster, as the cluster sees it. */
-export interface JobKeeper {
+export interface RunProcess {
   /** Name of the run, and of its first cluster. */
   readonly runName: string;
   /** Whether this process coordinates. If not, it only submits missing jobs and starts no scheduler. */
@@ -92,8 +92,8 @@ export interface RunJobs {
   readonly mayCoordinate: boolean;
   /** Submits a job that runs only the launcher. @returns its name */
   submitCandidate(job: CandidateJob): Promise<string>;
-  /** Submits jobs until the cluster has the given number, and reports the outcome to the keeper. */
-  replenish(cluster: string, jobs: number, keeper: JobKeeper): Promise<void>;
+  /** Submits jobs until the cluster has the given number, and reports the outcome to the run's process. */
+  replenish(cluster: string, jobs: number, runProcess: RunProcess): Promise<void>;
   /** Lists the run's jobs that are known to the queue. */
   list(): Promise<readonly RunJob[]>;
   /** Cancels the matching jobs, and resolves when they have left the queue. */

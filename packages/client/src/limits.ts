@@ -113,10 +113,4 @@ export const clientLimits = Object.freeze({
   pythonSourcesMs: 5_000,
   /** Cluster providers that may be registered. */
   clusterProviders: 64,
-  /** @deprecated Use `workerCheckMs`. */
-  workerLookMs: 2_000,
-  /** @deprecated Use `keepAliveCheckMs`. */
-  awakeLookMs: 200,
-  /** @deprecated Use `waitForWorkersWhyPolls`. */
-  waitForWorkersWhyLooks: 10,
 });

@@ -3,8 +3,6 @@ export type { LogRecord } from "@acme/runtime";
 export { type Cluster, warnInTask } from "./cluster.js";
 export {
   type DisplayInfo,
-  /** @deprecated Use `DisplayInfo`. */
-  type DisplayInfo as Looks,
   displayAs,
 } from "./display.js";
 

@@ -162,7 +162,7 @@ async function tryOnce(
   signal.addEventListener("abort", onAbort, { once: true });
   try {
     const openMs = performance.now();
-    connection.isAcmePeer = await performHandshake(connection, address, {
+    connection.peerRelease = await performHandshake(connection, address, {
       timeoutMs,
       explainDisconnect: () =>
         isEncrypted(parsed) ? explainDisconnect(options.security) : tlsHint,

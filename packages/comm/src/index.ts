@@ -1,19 +1,5 @@
 // The public API of this package.
 
-// Re-exported from @acme/runtime for programs written against earlier versions.
-export {
-  type Logger,
-  type LogRecord,
-  lazyLogger,
-  leaveLostFolder,
-  onAbort,
-  processLogger,
-  recordLogger,
-  standardError,
-  Timer,
-  terminalLines,
-  timerMsMax,
-} from "@acme/runtime";
 export {
   type Address,
   formatAddress,
@@ -39,6 +25,7 @@ export {
   TlsError,
   TlsRequiredError,
 } from "./errors.js";
+export { releaseRefusal } from "./handshake.js";
 export { type CommLimits, commLimits } from "./limits.js";
 export { listen, listenSomewhere } from "./listen.js";
 export {

@@ -48,7 +48,7 @@ async function acceptConnection(transport: Transport, options: ListenOptions): P
   const limits = { ...commLimits, ...options.limits };
   try {
     const { handshakeTimeoutMs: timeoutMs } = limits;
-    connection.isAcmePeer = await performHandshake(connection, peerAddress, { timeoutMs });
+    connection.peerRelease = await performHandshake(connection, peerAddress, { timeoutMs });
   } catch (caught) {
     const error = caught as Error;
     const info = await connection.closed;

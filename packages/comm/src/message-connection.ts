@@ -31,7 +31,7 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
   readonly localAddress: string;
   readonly #closedDeferred = deferred<CloseInfo>();
   readonly closed = this.#closedDeferred.promise;
-  isAcmePeer = false;
+  peerRelease: string | undefined;
   readonly #transport: Transport;
   #limits: CommLimits;
   readonly #onLog: OnLog | undefined;
@@ -59,6 +59,10 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
     this.peerAddress = transport.peerAddress;
     this.localAddress = transport.localAddress;
     transport.start(this);
+  }
+
+  get isAcmePeer(): boolean {
+    return this.peerRelease !== undefined;
   }
 
   get isOpen(): boolean {

@@ -95,6 +95,8 @@ export interface Connection {
   readonly localAddress: string;
   /** Whether the peer announced acme's protocol in its handshake. False for Dask's peers. */
   readonly isAcmePeer: boolean;
+  /** The peer's release of acme. Undefined for Dask's peers. */
+  readonly peerRelease: string | undefined;
   readonly isOpen: boolean;
   readonly closed: Promise<CloseInfo>;
   readonly counters: ConnectionCounters;

@@ -4,17 +4,6 @@ import { createHash, generateKeyPairSync, type KeyObject, randomBytes, sign } fr
 import type { Certificates, Validity } from "./check-certificates.js";
 import { credentialLimits } from "./limits.js";
 
-// Earlier releases exported these names from this entry point, `@acme/credentials/certificates`.
-export {
-  checkCertificates,
-  commandLineOrigin,
-  /** @deprecated Use `commandLineOrigin`. */
-  commandLineOrigin as givenFor,
-  inFolder,
-  validityOf,
-} from "./check-certificates.js";
-export type { Certificates, Validity };
-
 const objectIds = {
   commonName: "2.5.4.3",
   ecdsaWithSha256: "1.2.840.10045.4.3.2",

@@ -9,7 +9,7 @@ import { connect, isLoopback, parseAddress } from "@acme/comm";
 import { isAcmeError } from "@acme/protocol";
 import { processExists } from "@acme/runtime";
 import { removeFileSync } from "@acme/runtime/files";
-import type { Certificates } from "./certificates.js";
+import type { Certificates } from "./check-certificates.js";
 import {
   checkCertificates,
   commandLineOrigin,

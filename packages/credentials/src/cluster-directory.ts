@@ -5,13 +5,13 @@ import { randomBytes } from "node:crypto";
 import { existsSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { cleanUpSync, existsNow } from "@acme/runtime/files";
+import { makeCertificates, validityFrom } from "./certificates.js";
 import {
   type Certificates,
-  makeCertificates,
+  checkCertificates,
+  inFolder,
   type Validity,
-  validityFrom,
-} from "./certificates.js";
-import { checkCertificates, inFolder } from "./check-certificates.js";
+} from "./check-certificates.js";
 import { type Contact, parseContact } from "./contact-file.js";
 import {
   ClusterNameError,

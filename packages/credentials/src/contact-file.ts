@@ -3,8 +3,8 @@
 
 import { randomUUID } from "node:crypto";
 import { closeSync, linkSync, openSync, readFileSync, renameSync, type Stats } from "node:fs";
-import { createRequire } from "node:module";
 import { hostname } from "node:os";
+import { release } from "@acme/protocol";
 import { cleanUpSync, statOpened } from "@acme/runtime/files";
 import { ContactFileError, LooseCredentialsError } from "./errors.js";
 import { writePrivateFile } from "./private-files.js";
@@ -81,9 +81,6 @@ export function writeContactFile(
   }
 }
 
-const require = createRequire(import.meta.url);
-const { version } = require("@acme/credentials/package.json") as { version: string };
-
 function toContactJson(source: ContactSource): object {
   const { id, address, addresses, httpPort, host, jobId, restarts, folder } = source;
   return {
@@ -94,7 +91,7 @@ function toContactJson(source: ContactSource): object {
     services: httpPort === null ? {} : { dashboard: httpPort },
     httpHost: source.httpHost ?? null,
     workers: {},
-    versions: { acme: source.version ?? version, node: process.versions.node },
+    versions: { acme: source.version ?? release, node: process.versions.node },
     pid: source.pid ?? process.pid,
     host: host ?? hostname(),
     jobId: jobId ?? null,

@@ -9,7 +9,8 @@ export {
   findClusterByAddress,
   refuseUnlessEncrypted,
 } from "./access.js";
-export { type Certificates, makeCertificates, type Validity } from "./certificates.js";
+export { makeCertificates } from "./certificates.js";
+export type { Certificates, Validity } from "./check-certificates.js";
 export { type ClaimOptions, claimClusterDirectory, type JobLife } from "./claim-directory.js";
 export {
   type ClusterDirectory,

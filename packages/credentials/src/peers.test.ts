@@ -3,7 +3,8 @@
 import { type CommLogEntry, connect, listen } from "@acme/comm";
 import { isAcmeError } from "@acme/protocol";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { type Certificates, makeCertificates } from "./certificates.js";
+import { makeCertificates } from "./certificates.js";
+import type { Certificates } from "./check-certificates.js";
 
 const hourMs = 3_600_000;
 const nowMs = Date.now();

@@ -42,6 +42,7 @@ export { missingElement } from "./encode-datasets.js";
 export { encodeFile, FileDraft, Stencil } from "./encode-file.js";
 export { type ErrorFields, Hdf5Error, type Hdf5ErrorCode } from "./errors.js";
 export { type FileRange, readInto } from "./file-range.js";
+export { syncFolder } from "./file-steps.js";
 export {
   type DatasetSummary,
   type EmbeddedFile,
@@ -66,7 +67,6 @@ export {
   type PublishOptions,
   publishBytes,
   publishFile,
-  syncFolder,
   writeFile,
 } from "./publish-file.js";
 export { arrayOfBytes, copyDataset, readDataset } from "./read-dataset.js";

@@ -82,7 +82,7 @@ for (const provider of [...batchProviders, slurmProvider]) {
       );
       return provider.start({
         ...request,
-        coordinatorBytes: request.kept?.keeper?.coordinatorBytes,
+        coordinatorBytes: request.kept?.runProcess?.coordinatorBytes,
       });
     },
     detaching: { module: import.meta.url, jobsOf: (run) => new BatchRunJobs(system, run) },

@@ -16,7 +16,7 @@ import {
   targetJobCount,
   toAdaptRules,
 } from "./cluster-options.js";
-import type { ClusterParts } from "./cluster-parts.js";
+import type { ClusterSetup } from "./cluster-setup.js";
 import { type AdaptRules, type JobReport, slotName, view } from "./core/index.js";
 import { ClusterClosedError, JobClusterError } from "./errors.js";
 import { MapBatchJobs } from "./jobs-of-map.js";
@@ -72,7 +72,7 @@ const pollIntervals = (pollMs: number) => ({
 export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> implements Cluster {
   /** @internal The interface through which a map manages the jobs of a cluster that it has started. */
   readonly batchJobs: BatchJobs | undefined;
-  readonly #parts: ClusterParts;
+  readonly #setup: ClusterSetup;
   readonly #feed: WorkerFeed;
   readonly #watchdog: JobWatch;
   readonly #reconciler: Reconciler;
@@ -90,25 +90,25 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   #hasEnded = false;
 
   /** Use `start()` of a batch system's own class. */
-  protected constructor(parts: ClusterParts) {
+  protected constructor(setup: ClusterSetup) {
     super();
-    this.#parts = parts;
-    const { driver, job, commands, scheduler, options } = parts;
-    this.#feed = new WorkerFeed(() => scheduler.address, parts.security);
-    this.#watchdog = parts.watchdog;
+    this.#setup = setup;
+    const { driver, job, commands, scheduler, options } = setup;
+    this.#feed = new WorkerFeed(() => scheduler.address, setup.security);
+    this.#watchdog = setup.watchdog;
     const { startTimeoutMs: startMs, drainTimeoutMs: drainMs } = options;
     this.#reconciler = new Reconciler({
       driver,
       job,
       script: () => this.jobScript(),
-      name: parts.directory.name,
-      tag: parts.tag,
+      name: setup.directory.name,
+      tag: setup.tag,
       nonWorkerJobs: scheduler.ref === null ? [] : [slotName(scheduler.ref)],
       commands,
       feed: this.#feed,
       hostsScheduler: scheduler.place === "process",
       watchdog: this.#watchdog,
-      kept: parts.kept,
+      kept: setup.detached,
       limits: {
         ...(startMs && { startMs }),
         ...(drainMs && { drainMs }),
@@ -118,7 +118,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
         ...(driver.pollMs && pollIntervals(driver.pollMs)),
       },
       onChanged: (job) => {
-        parts.startGate?.observe(job);
+        setup.startGate?.observe(job);
         this.emit("job", job);
         this.#emitEvent({ type: "job", job, atMs: Date.now() });
         if (job.phase === "up") void this.#warnOfFailedPrologue();
@@ -126,10 +126,10 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       onNotification: (notification) => this.#emitEvent({ ...notification, atMs: Date.now() }),
       onLog: (entry) => this.#log(entry),
     });
-    this.batchJobs = new MapBatchJobs(this, parts, this.#reconciler);
+    this.batchJobs = new MapBatchJobs(this, setup, this.#reconciler);
     scheduler.onSubmitted = (ref) => this.#reconciler.markNonWorker(ref);
-    const adoptedJobs = parts.kept?.found ?? parts.adopted?.refs.map((ref) => ({ ref }));
-    if (adoptedJobs !== undefined) this.#reconciler.adopt(adoptedJobs, parts.adopted?.wantedJobs);
+    const adoptedJobs = setup.detached?.found ?? setup.adopted?.refs.map((ref) => ({ ref }));
+    if (adoptedJobs !== undefined) this.#reconciler.adopt(adoptedJobs, setup.adopted?.wantedJobs);
     void scheduler.ended.then(({ reason, who = "the scheduler" }) => {
       if (this.#closing !== undefined) return;
       const message = `${who} ended: ${reason}`;
@@ -142,7 +142,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
 
   /** Whether the jobs also start Dask workers (the `python` option). */
   get startsPython(): boolean {
-    return this.#parts.job.python !== null;
+    return this.#setup.job.python !== null;
   }
 
   /** @internal The advice shown when a user tries to send the cluster to a task or return it from one. */
@@ -152,32 +152,32 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
 
   /** The scheduler's address, such as `tls://10.0.0.1:8786`. */
   get schedulerAddress(): string {
-    return this.#parts.scheduler.address;
+    return this.#setup.scheduler.address;
   }
 
   /** TLS credentials for clients and workers, including a private key; undefined without encryption. */
   get security(): Security | undefined {
-    return this.#parts.security;
+    return this.#setup.security;
   }
 
   /** Name of the cluster, as used by `acme status`. */
   get name(): string {
-    return this.#parts.directory.name;
+    return this.#setup.directory.name;
   }
 
   /** URL of the dashboard, including its access token; null if the scheduler runs on another machine. */
   get dashboardLink(): string | null {
-    return this.#parts.scheduler.dashboardLink;
+    return this.#setup.scheduler.dashboardLink;
   }
 
   /** Number of requested workers, including those of pending jobs. */
   get nWorkers(): number {
-    return this.#reconciler.state.wantedJobs * this.#parts.job.processes;
+    return this.#reconciler.state.wantedJobs * this.#setup.job.processes;
   }
 
   /** Number of tasks that each worker runs at once. */
   get threadsPerWorker(): number {
-    return threadsPerWorker(this.#parts.job);
+    return threadsPerWorker(this.#setup.job);
   }
 
   /** Number of connected workers. */
@@ -187,12 +187,12 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
 
   /** Tag that identifies the cluster's jobs in the queue, if the batch system supports comments. */
   get tag(): string {
-    return this.#parts.tag;
+    return this.#setup.tag;
   }
 
   /** Returns the job script exactly as it is submitted. */
   jobScript(): string {
-    const { startGate, script } = this.#parts;
+    const { startGate, script } = this.#setup;
     return startGate?.isOpen ? startGate.laterScript : script;
   }
 
@@ -204,7 +204,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
    * @throws SubmitError with the batch system's message and the script; JobClusterError, ClusterClosedError
    */
   async scale(target: number | ScaleTarget): Promise<void> {
-    const jobs = targetJobCount(target, this.#parts.job);
+    const jobs = targetJobCount(target, this.#setup.job);
     this.#adaptive = undefined;
     this.#resizeChain = this.#resizeChain.then(() => this.#reconciler.refreshLoad(jobs));
     await this.#resizeChain;
@@ -225,7 +225,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
    * ```
    */
   adapt(options: AdaptOptions = {}): Adaptive {
-    const rules = toAdaptRules(options, this.#parts.job);
+    const rules = toAdaptRules(options, this.#setup.job);
     if (this.#closing !== undefined) throw new ClusterClosedError("The cluster is closed");
     this.#setAdaptRules(rules);
     const isActive = () => this.#adaptive === adaptive && this.#closing === undefined;
@@ -287,7 +287,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   async logs(options: LogsOptions = {}): Promise<Map<string, string>> {
     checkOptions(["jobs", "tailBytes"], options);
     const { jobs, tailBytes = 65_536 } = options;
-    const { driver, job } = this.#parts;
+    const { driver, job } = this.#setup;
     const logs = new Map<string, string>();
     for (const { name, ref } of this.jobs()) {
       if (name === null || ref === null || jobs?.includes(name) === false) continue;
@@ -314,15 +314,15 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   async detach(options: { signal?: AbortSignal | undefined } = {}): Promise<ClusterContact> {
     checkOptions(["signal"], options);
     if (this.#closing !== undefined) throw new ClusterClosedError("The cluster is closed");
-    const contact = detachContact(this.#parts);
+    const contact = detachContact(this.#setup);
     await this.#reconciler.request({ type: "detach" }, options.signal);
     this.#closing = Promise.resolve();
     this.#reconciler.stop();
     const { state } = this.#reconciler;
     const jobs = { wantedJobs: state.wantedJobs, refs: view.refs(state) };
-    const parts = { ...this.#parts, script: this.jobScript() };
-    const marker = saveCluster(toSavedCluster(parts, contact, jobs));
-    const { scheduler } = this.#parts;
+    const setup = { ...this.#setup, script: this.jobScript() };
+    const marker = saveCluster(toSavedCluster(setup, contact, jobs));
+    const { scheduler } = this.#setup;
     this.#watchdog.detach({ marker, directory: contact.folder, scheduler: scheduler.ref });
     await Promise.all([this.#feed.close(), scheduler.release()]);
     this.#endEvents();
@@ -332,7 +332,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   /** Lets the process exit while the cluster is running, which cancels its jobs. */
   unref(): void {
     this.#keepAliveTimer.unref();
-    this.#parts.scheduler.unref();
+    this.#setup.scheduler.unref();
   }
 
   /**
@@ -354,9 +354,9 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   /** @internal Implements `close()`. Called only once. */
   protected async end(drain: boolean): Promise<void> {
     this.#keepAliveTimer.ref();
-    const { directory, ownLogs, kept } = this.#parts;
-    kept?.keeper.exitIfDisplaced();
-    if (kept?.keeper.coordinates === false) {
+    const { directory, ownLogs, detached } = this.#setup;
+    detached?.runProcess.exitIfDisplaced();
+    if (detached?.runProcess.coordinates === false) {
       // This process only submits jobs, so leave them running for the coordinator.
       this.#reconciler.stop();
       await this.#feed.close();
@@ -369,7 +369,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     new Timer(() => timeout.abort(), drain ? drainMs : closeMs).unref();
     // Refresh the list of workers, so that newly connected ones are drained too.
     if (drain) await this.#reconciler.refreshLoad(0);
-    const stopsWorkers = this.#parts.scheduler.place !== "elsewhere";
+    const stopsWorkers = this.#setup.scheduler.place !== "elsewhere";
     const jobsEnded = this.#reconciler.request(
       { type: "close", drain, stopsWorkers },
       timeout.signal,
@@ -387,7 +387,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     await this.#feed.close();
     await this.#warnOfFailedPrologue();
     // A detached run keeps its directory until the run ends, since another coordinator may follow.
-    if (kept === undefined) directory.remove();
+    if (detached === undefined) directory.remove();
     this.#endEvents();
     // On NFS the folder stays if this process runs in one of the jobs; `removeOldLogs` deletes it later.
     if (ownLogs !== null && !this.#hasWarned) cleanUpSync(ownLogs);
@@ -395,7 +395,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
 
   /** Warns once about each failed prologue line. Like any warning, this causes the logs to be kept. */
   async #warnOfFailedPrologue(): Promise<void> {
-    const { directory, job } = this.#parts;
+    const { directory, job } = this.#setup;
     if (job.prologue.length === 0) return;
     const failureLog = await readTail(prologueFailuresPath(directory.name), shellLimits.tailBytes);
     const logHint = job.logDirectory === null ? "" : `; its output is in ${job.logDirectory}`;
@@ -410,7 +410,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
 
   async #closeScheduler(): Promise<boolean> {
     try {
-      await this.#parts.scheduler.close(this.#closeReason);
+      await this.#setup.scheduler.close(this.#closeReason);
       return true;
     } catch (error) {
       if (!isAcmeError(error)) throw error;
@@ -426,7 +426,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   }
 
   #delegateToWatchdog(): void {
-    if (this.#parts.kept !== undefined) return;
+    if (this.#setup.detached !== undefined) return;
     this.#watchdog.takeOver();
     const text = "the queue still has jobs of this cluster: a watchdog process will cancel them";
     this.#log({ level: "warn", text });
@@ -451,7 +451,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     if (entry.level !== "info") this.#hasWarned = true;
     this.emit("log", entry);
     const levelOrder = ["info", "warn", "error", "silent"];
-    const { logLevel = "warn" } = this.#parts.options;
+    const { logLevel = "warn" } = this.#setup.options;
     if (levelOrder.indexOf(entry.level) < levelOrder.indexOf(logLevel)) return;
     standardError.write(`${this.constructor.name}: ${entry.text}\n`);
   }

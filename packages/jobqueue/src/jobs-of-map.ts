@@ -3,7 +3,7 @@
 import type { BatchJobs, JobEnd, ProvideOptions } from "@acme/client";
 import { type Deferred, deferred } from "@acme/runtime";
 import type { AdaptOptions } from "./cluster-options.js";
-import type { ClusterParts } from "./cluster-parts.js";
+import type { ClusterSetup } from "./cluster-setup.js";
 import type { JobReport } from "./core/index.js";
 import { ClusterClosedError } from "./errors.js";
 import { readWalltime } from "./options/walltime.js";
@@ -58,7 +58,7 @@ export class MapBatchJobs implements BatchJobs {
   /** Why the cluster submits no more jobs. Those that it has may still finish the map. */
   #stopReason: string | undefined;
   readonly #reconciler: ReconcilerView;
-  readonly #parts: Pick<ClusterParts, "driver" | "job" | "kept" | "options">;
+  readonly #setup: Pick<ClusterSetup, "driver" | "job" | "detached" | "options">;
   readonly #jobByWorker = new Map<string, string>();
   /** When the first worker of each job connected, unless the job ran under an earlier coordinator. */
   readonly #readyMs = new Map<string, number>();
@@ -68,13 +68,13 @@ export class MapBatchJobs implements BatchJobs {
 
   constructor(
     cluster: ClusterView,
-    parts: Pick<ClusterParts, "driver" | "job" | "kept" | "options">,
+    setup: Pick<ClusterSetup, "driver" | "job" | "detached" | "options">,
     reconciler: ReconcilerView,
   ) {
     this.#reconciler = reconciler;
     this.#cluster = cluster;
-    this.#parts = parts;
-    const { memoryBytes, processes } = parts.job;
+    this.#setup = setup;
+    const { memoryBytes, processes } = setup.job;
     this.memoryBytes = memoryBytes === null ? undefined : Math.floor(memoryBytes / processes);
     cluster.on("event", (event) => this.#onClusterEvent(event));
   }
@@ -91,14 +91,14 @@ export class MapBatchJobs implements BatchJobs {
     const jobs = this.#cluster
       .jobs()
       .filter(({ phase, isStandby }) => phase !== "over" && !isStandby);
-    return Math.max(this.#cluster.nWorkers, jobs.length * this.#parts.job.processes);
+    return Math.max(this.#cluster.nWorkers, jobs.length * this.#setup.job.processes);
   }
 
   releaseIdle(bounds: AdaptOptions = {}): void {
-    const { job, kept, options } = this.#parts;
+    const { job, detached, options } = this.#setup;
     const { processes } = job;
     // Prefer the size that a detached run requested. A process that takes over may inherit fewer jobs.
-    const requested = (kept && options.nWorkers) ?? this.#cluster.nWorkers;
+    const requested = (detached && options.nWorkers) ?? this.#cluster.nWorkers;
     this.#bounds = { maximum: Math.max(requested, 1), ...this.#bounds, ...bounds };
     const { maximum: workers = 0 } = this.#bounds;
     // The maximum must allow at least one whole job, which may have a whole node's workers.
@@ -128,7 +128,7 @@ export class MapBatchJobs implements BatchJobs {
 
   /** @throws JobOptionError */
   walltimeMs(value: string | number): number {
-    const { timeForm } = this.#parts.driver;
+    const { timeForm } = this.#setup.driver;
     return readWalltime({ name: "maxWalltime", value }, timeForm).walltimeMs ?? Infinity;
   }
 
@@ -140,9 +140,9 @@ export class MapBatchJobs implements BatchJobs {
   }
 
   get withoutWorkers(): string[] {
-    const { job, kept } = this.#parts;
+    const { job, detached } = this.#setup;
     const lacksWorkers = ({ name, phase, workers }: JobReport) =>
-      phase !== "over" && workers < job.processes && kept?.running.includes(name ?? "");
+      phase !== "over" && workers < job.processes && detached?.running.includes(name ?? "");
     return this.#cluster.jobs().flatMap((one) => (lacksWorkers(one) ? (one.name ?? []) : []));
   }
 
@@ -165,7 +165,8 @@ export class MapBatchJobs implements BatchJobs {
       this.#failedStart.resolve(this.#stopReason);
     if (event.type === "worker" && event.change === "added") {
       this.#jobByWorker.set(event.address, event.job);
-      const isNew = !this.#jobEnds.has(event.job) && !this.#parts.kept?.running.includes(event.job);
+      const isNew =
+        !this.#jobEnds.has(event.job) && !this.#setup.detached?.running.includes(event.job);
       if (isNew) this.#readyMs.set(event.job, event.atMs);
       if (!this.#jobEnds.has(event.job)) this.#jobEnds.set(event.job, deferred());
     }
@@ -186,7 +187,7 @@ export class MapBatchJobs implements BatchJobs {
     });
     const report = ended && (await Promise.race([ended, timeout]));
     if (!report?.ref) return undefined;
-    const { driver, job } = this.#parts;
+    const { driver, job } = this.#setup;
     const { startMs, endMs } = report;
     const output = await readTail(driver.logFile(job, report.ref), shellLimits.tailBytes);
     const end = { outcome: report.outcome, ...(report.isTimedOut && { isExpired: true as const }) };

@@ -2,7 +2,7 @@
 // after itself.
 import { warnInTask } from "@acme/cluster";
 import type { JobQueueOptions } from "./cluster-options.js";
-import type { ClusterParts } from "./cluster-parts.js";
+import type { ClusterSetup } from "./cluster-setup.js";
 import { startDetached } from "./detached/start-kept.js";
 import type { BatchSystem } from "./drivers/driver.js";
 import type { JobQueueCluster } from "./job-queue-cluster.js";
@@ -12,16 +12,16 @@ import { type ClusterContact, expectContact } from "./scheduler/detached-file.js
 export async function startCluster<C extends JobQueueCluster>(
   system: BatchSystem,
   options: JobQueueOptions,
-  createCluster: (parts: ClusterParts) => C,
+  createCluster: (setup: ClusterSetup) => C,
 ): Promise<C> {
   checkClusterOptions(options);
   warnInTask(`a cluster of ${system.toUpperCase()} jobs`);
   // Load this on demand, since many programs import this package without starting a cluster.
-  const { startParts } = await import("./start-parts.js");
-  const parts = await startParts(system, options);
-  const cluster = createCluster(parts);
+  const { setUpCluster } = await import("./set-up-cluster.js");
+  const setup = await setUpCluster(system, options);
+  const cluster = createCluster(setup);
   try {
-    if (parts.kept !== undefined) await startDetached(cluster, parts, options);
+    if (setup.detached !== undefined) await startDetached(cluster, setup, options);
     else if (options.nWorkers !== undefined) await cluster.scale(options.nWorkers);
     return cluster;
   } catch (error) {
@@ -33,9 +33,9 @@ export async function startCluster<C extends JobQueueCluster>(
 export async function attachTo<C extends JobQueueCluster>(
   system: BatchSystem,
   contact: ClusterContact | string,
-  createCluster: (parts: ClusterParts) => C,
+  createCluster: (setup: ClusterSetup) => C,
 ): Promise<C> {
   expectContact("attach()", contact);
-  const { attachParts } = await import("./attach-parts.js");
-  return createCluster(await attachParts(system, contact));
+  const { attachedSetup } = await import("./attached-setup.js");
+  return createCluster(await attachedSetup(system, contact));
 }

@@ -20,8 +20,8 @@ export interface MapStatus {
   /** The results folder, or null if results are only kept in the client's memory. */
   readonly folder: string | null;
   readonly container: string | null;
-  /** The command that generates a results report. Older releases omit it. */
-  readonly reportCommand?: string | null;
+  /** The command that generates a results report. */
+  readonly reportCommand: string | null;
   /** The first few calls that failed permanently. */
   readonly failures: readonly FailedCall[];
   readonly kinds: readonly KindCount[];

@@ -56,12 +56,12 @@ export interface Status {
   readonly tasks: StateCounts;
   /** Tasks that have ended since the scheduler started, including forgotten tasks. */
   readonly ended: { readonly finished: number; readonly erred: number };
-  /** The counts shown to users. Older schedulers omit this field and the next two. */
-  readonly totals?: Totals;
+  /** The counts shown to users. */
+  readonly totals: Totals;
   /** Totals per function, for the functions that ended most recently. */
-  readonly outcomes?: readonly FunctionOutcome[];
+  readonly outcomes: readonly FunctionOutcome[];
   /** The longest-running tasks, longest first. */
-  readonly longest?: readonly LongRun[];
+  readonly longest: readonly LongRun[];
   /** Estimated time until all tasks end. Null if it depends on unknown durations or an overdue task. */
   readonly timeLeftMs: number | null;
   /** Sums over all workers, whether listed or not; the limit is null if a worker has none. */

@@ -1,7 +1,5 @@
 // Public API of this package; nothing else is reachable from outside.
 
-// Re-exported from @acme/runtime for backward compatibility.
-export { tsxIn, unknownOption } from "@acme/runtime/text";
 export { checkOptions } from "./check-options.js";
 export type { CodeAspect, CodePart, CodeUse, ModuleName } from "./code-outline.js";
 export {
@@ -138,16 +136,15 @@ export {
 } from "./payloads.js";
 export type {
   DependencyRows,
+  MaterializedGraph,
   PlacedShuffle,
   ProgressRequest,
-  /** @deprecated Use `ProgressRequest`. */
-  ProgressRequest as ProgressWish,
   SpecSlab,
   SpreadPlugin,
-  UnfoldedGraph,
   UnplacedShuffle,
   UploadedFile,
 } from "./python-side.js";
+export { otherReleaseText, release } from "./release.js";
 export type {
   Arrangement,
   ArrangeRequest,

@@ -4,7 +4,7 @@ import type { TaskKey, WireKey } from "./key.js";
 import type { Pickled } from "./payloads.js";
 
 /** The tasks of a materialized Dask graph, in columns. */
-export interface UnfoldedGraph {
+export interface MaterializedGraph {
   readonly keys: TaskKey[];
   /** Keys outside of the graph that it depends on. */
   readonly externals: TaskKey[];

@@ -1,12 +1,10 @@
 // Public API of this package; nothing else is reachable from outside.
 
 export type {
+  MaterializedGraph,
   PlacedShuffle,
   ProgressRequest,
-  /** @deprecated Use `ProgressRequest`. */
-  ProgressRequest as ProgressWish,
   SpecSlab,
-  UnfoldedGraph,
   UnplacedShuffle,
   UploadedFile,
 } from "@acme/protocol";
@@ -18,23 +16,19 @@ export {
   RunSpecError,
 } from "./errors.js";
 export {
-  type FoldedGraph,
   firstAnswers,
   type MaterializeRequest,
-  /** @deprecated Use `MaterializeRequest`. */
-  type MaterializeRequest as UnfoldQuestion,
   materializeRequest,
-  /** @deprecated Use `materializeRequest`. */
-  materializeRequest as unfoldQuestion,
+  type PickledGraph,
+  requestToWorker,
   runFields,
   thinGraph,
-  unfoldRequest,
 } from "./graphs/materialize-request.js";
-export { type QuickGraph, quickUnfold } from "./graphs/quick-unfold.js";
 export {
-  UnfoldedReader,
-  type UnfoldFailure,
-} from "./graphs/unfolded-graph.js";
+  MaterializedReader,
+  type PythonGraphFailure,
+} from "./graphs/materialized-graph.js";
+export { type QuickGraph, quickMaterialize } from "./graphs/quick-materialize.js";
 export { pickleLimits } from "./limits.js";
 export {
   type PickleNode,
@@ -66,7 +60,7 @@ export {
   type FunctionPython,
 } from "./processes/function-process.js";
 export type { HeldArrays } from "./processes/held-arrays.js";
-export { PythonHelper } from "./processes/unfolding-process.js";
+export { PythonHelper } from "./processes/materializing-process.js";
 export {
   type PythonCallRules,
   type PythonImport,
@@ -79,8 +73,6 @@ export {
 } from "./python-programs.js";
 export {
   readProgressRequest,
-  /** @deprecated Use `readProgressRequest`. */
-  readProgressRequest as progressWish,
   schedulerPickles,
   uploadedFile,
 } from "./scheduler-pickles.js";

@@ -1,5 +1,5 @@
 // The size limits of pickles and Python's answers, and the timeouts of Python processes. The helper is the
-// process that unfolds (materializes) Dask graphs for the scheduler. It returns tasks in blocks called
+// process that materializes Dask graphs for the scheduler. It returns tasks in blocks called
 // slabs.
 
 const KiB = 2 ** 10;
@@ -12,11 +12,11 @@ export const pythonLimits = Object.freeze({
   finalOutputMs: 50,
   /** The maximum size of one answer: a slab and its new buffers. */
   answerBytes: 16_384 * MiB,
-  /** The largest single-task graph that is unfolded without Python. */
+  /** The largest single-task graph that is materialized without Python. */
   quickBytes: 64 * 1024,
   /** The timeout for a helper process to import Dask, which is slow with a cold disk cache. */
   helperStartMs: 120_000,
-  /** The timeout for one answer from the helper, which unfolds a whole graph before it first answers. */
+  /** The timeout for one answer from the helper, which materializes a whole graph before it first answers. */
   helperAnswerMs: 900_000,
   /** The helper is not restarted while it has died this many times within `helperDeathsMs`. */
   helperDeaths: 10,

@@ -60,8 +60,6 @@ export type {
   Evidence,
   Plan,
   ResultInfo,
-  /** @deprecated Use `ResultInfo`. */
-  ResultInfo as ResultFacts,
 } from "./core/plan-types.js";
 export { computedUnder } from "./core/restorable.js";
 export { parseRead } from "./core/run-reads.js";
@@ -133,12 +131,11 @@ export {
 } from "./records/find-run.js";
 export {
   type CallMetadata,
-  /** @deprecated Use `CallMetadata`. */
-  type CallMetadata as CallFacts,
   entryIn,
   type FailedEntry,
   Journal,
 } from "./records/journal.js";
+export { adoptEarlierResults } from "./records/migrations/results.js";
 export {
   currentSchema,
   isOlderRun,
@@ -148,7 +145,8 @@ export {
   olderCommandFrames,
   revisionOfOlderLines,
   rulesAsBegun,
-} from "./records/migration.js";
+  unstoredFlags,
+} from "./records/migrations/schemas.js";
 export { mergeObservations, readObservations } from "./records/observed-journal.js";
 export { isTokenName } from "./records/owner-files.js";
 export {
@@ -165,8 +163,6 @@ export {
   provenanceAttributes,
   readGitState,
   type SessionLocation,
-  /** @deprecated Use `SessionLocation`. */
-  type SessionLocation as SessionFacts,
   type SessionStart,
   sessionStart,
   sessionsIn,

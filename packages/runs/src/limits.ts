@@ -92,8 +92,6 @@ export const packLimits = Object.freeze({
   errorFiles: 100,
   /** A map that may create more files than this says so, and recommends packs. */
   fileCountWarning: 50_000,
-  /** @deprecated Use `fileCountWarning`. */
-  filesTold: 50_000,
 });
 
 /** Limits for the fields of returned objects in the container and the table. */
@@ -118,8 +116,6 @@ export const resultLimits = Object.freeze({
   keptChars: 100,
   /** Columns that a message names. */
   columnsShown: 40,
-  /** @deprecated Use `columnsShown`. */
-  columnsTold: 40,
 });
 
 export const rerunLimits = Object.freeze({
@@ -192,8 +188,6 @@ export const recordLimits = Object.freeze({
   gitMs: 3_000,
   /** Timeout for looking up the name of the user who owns a run. */
   userNameMs: 5_000,
-  /** @deprecated Use `folderCheckMs`. */
-  lookMs: 500,
 });
 
 /** For the results that updates have replaced, which are kept in case an edit is undone. */

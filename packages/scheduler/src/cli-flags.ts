@@ -5,12 +5,11 @@ import { interfaceAddress, plaintextWarning, readSecurity, type SecurityFiles } 
 import { parseDurationMs } from "@acme/config/units";
 import type { JobLife } from "@acme/credentials";
 import { dashboardLink, sshTunnelCommand } from "@acme/credentials/dashboard-link";
-import { AcmeError, UsageError, valueOfFlag } from "@acme/protocol";
+import { AcmeError, release, UsageError, valueOfFlag } from "@acme/protocol";
 import { commandText } from "@acme/runtime";
 import { Command, Option } from "commander";
 import { type HttpAddress, parseHttpAddress } from "./shell/http-door.js";
 import type { SchedulerServerOptions } from "./shell/scheduler-server.js";
-import { packageVersion } from "./shell/shell-context.js";
 
 export interface Flags extends SecurityFiles {
   host: string[];
@@ -39,7 +38,7 @@ export function createCommand(): Command {
   const collect = (value: string, previous: string[]) => [...previous, value];
   const program = new Command("acme-scheduler")
     .description("Start a Dask-compatible scheduler that workers and clients connect to.")
-    .version(packageVersion, "--version")
+    .version(release, "--version")
     .option("--host <host>", "host name, address or URI to listen on; repeatable", collect, [])
     .option("--port <port>", "port to listen on; 0: any (default: 8786, or any if that is in use)")
     .option("--interface <name>", "network interface to listen on, such as ib0")

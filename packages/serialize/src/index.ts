@@ -1,6 +1,6 @@
 // Public API of this package; nothing else is reachable from outside.
 export { RemoteError } from "@acme/protocol";
-export { type DecodedCall, decodeCall, getReadyToCall } from "./calls/decode-call.js";
+export { type DecodedCall, decodeCall } from "./calls/decode-call.js";
 export {
   type CallTemplate,
   type EncodedTemplate,
@@ -31,7 +31,6 @@ export {
   explainFunction,
   type FunctionPart,
   type FunctionReport,
-  getReadyToPack,
   type PackedFunction,
   type PackedKind,
   type PackOptions,

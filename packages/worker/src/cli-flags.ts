@@ -1,9 +1,9 @@
 // Defines and validates the flags of `acme-worker`, which have the same names as those of `dask worker`.
 // Unsupported Dask flags are rejected explicitly.
+
 import type { SecurityFiles } from "@acme/comm";
-import { UsageError } from "@acme/protocol";
+import { release, UsageError } from "@acme/protocol";
 import { Command, InvalidArgumentError, Option } from "commander";
-import { packageVersion } from "./shell/identity.js";
 
 export interface Flags extends SecurityFiles {
   workerPort?: string;
@@ -35,7 +35,7 @@ export interface Flags extends SecurityFiles {
 export function createCommand(): Command {
   const program = new Command("acme-worker")
     .description("Start workers that run the tasks of a scheduler.")
-    .version(packageVersion, "--version")
+    .version(release, "--version")
     .argument("[scheduler]", "address of the scheduler, such as tls://10.0.0.1:8786")
     .option("--tls-ca-file <file>", "CA certificate file (PEM)")
     .option("--tls-cert <file>", "certificate of this worker (PEM)")

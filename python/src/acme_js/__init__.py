@@ -74,7 +74,7 @@ __all__ = [
     "slurm_cluster_setup",
     "submit",
 ]
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 JS: Final[Mapping[str, float]] = {"LANG-js": 1}
 """What a task asks for that JavaScript workers have: one of their threads."""

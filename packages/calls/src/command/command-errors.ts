@@ -145,12 +145,6 @@ export const programLimits = Object.freeze({
   /** Default time between SIGTERM and SIGKILL, and for child processes to exit after the program has. */
   gracePeriodMs: 5_000,
   gracePeriodMaxMs: 86_400_000,
-  /** @deprecated This limit and the next two have been replaced by `gracePeriodMs`. */
-  cancelGraceMs: 5_000,
-  /** @deprecated */
-  timeLimitGraceMs: 5_000,
-  /** @deprecated */
-  leftoverMs: 5_000,
   /** Interval between checks whether a process group has exited. */
   pollMs: 100,
   /** Delay before the first memory sample. The interval then doubles, up to `sampleMs`. */

@@ -151,7 +151,7 @@ export class CallStart implements ContinuedCall {
   /** Ends a start that has an outcome. Returns its report, with the time of all starts. */
   async finish(report: CallsReport): Promise<CallsReport> {
     // Most calls need one start, and should not cost a file for good.
-    const isKept = !this.#isFirst && report.usages?.[0] !== "found";
+    const isKept = !this.#isFirst && report.usages[0] !== "found";
     const [result] = report.values;
     if (isKept && result) orElse(() => this.#file.add({ result }), undefined);
     await this.#file.close(isKept ? "finished" : undefined);
@@ -161,7 +161,7 @@ export class CallStart implements ContinuedCall {
       ...report,
       durationsMs: report.durationsMs.map((ms) => ms + earlierMs),
       // The CPU time of killed starts is unknown, and that of the last one alone would look like idling.
-      usages: (report.usages ?? []).map((usage) =>
+      usages: report.usages.map((usage) =>
         usage === null || usage === "found" ? usage : { ...usage, cpuMs: undefined },
       ),
     };

@@ -1,36 +1,25 @@
 // Records on a worker what each call uses and writes, whether it is a program, Python or JavaScript. When the
 // run is started again, its plan compares these records with the state of that day.
-
 import { relative } from "node:path";
 import {
-  type AttemptLine,
   appendObserved,
-  type Dependency,
   type FileStamp,
-  isRead,
-  type Output,
   rerunLimits,
   type StaleOutput,
   stampFrom,
   statOf,
 } from "@acme/runs/write";
 import { getOrInsert } from "@acme/runtime/values";
-import {
-  type CallPathContext,
-  type FilePattern,
-  filesOf,
-  fillPatterns,
-} from "../command/declared-files.js";
+import { type CallPathContext, filesOf, fillPatterns } from "../command/declared-files.js";
 import { StaleOutputError, VariableLostError } from "../errors.js";
-import { type FileActivity, outputOf } from "../observe/file-activity.js";
+import type { FileActivity } from "../observe/file-activity.js";
 import { type NodeRecorder, nodeRecorder } from "../observe/node-records.js";
-import type { Disturbance } from "../observe/overwrites/disturbance.js";
 import type { OverwriteLogs } from "../observe/overwrites/overwrite-log.js";
-import { ancestorsOf } from "../observe/path-uses.js";
 import { ProcessReads } from "../observe/process-reads.js";
 import { isUsersVariable } from "../observe/variables.js";
 import type { CallFiles, CallRecords, ObservedFiles } from "../task-context.js";
-import { declaredOutputs, essentialOutputs, staleOutputsUsed } from "./call-outputs.js";
+import { type Attempt, AttemptLines, type WatchedCall } from "./attempt-lines.js";
+import { staleOutputsUsed } from "./call-outputs.js";
 import { commandLine, filesNamedBy } from "./call-paths.js";
 import { ProcessWatch } from "./process-watch.js";
 import { isNewSession, type SessionWatch, sessionWatch, type WatchRules } from "./session-watch.js";
@@ -111,28 +100,6 @@ export class TaskWatch {
   }
 }
 
-interface WatchedCall {
-  readonly id: number;
-  /** The paths that its arguments and `needs` name. */
-  readonly paths: ReadonlySet<string>;
-  readonly makes: readonly FilePattern[];
-  readonly callArgs: readonly unknown[];
-  readonly sharedArgs: readonly unknown[];
-}
-
-/** What an attempt has done so far. */
-interface Attempt {
-  readonly startMs: number;
-  /** The named files that have changed since the plan, and the named paths that did not exist. */
-  readonly named: ReadonlyMap<string, FileStamp | undefined>;
-  activity?: FileActivity | undefined;
-  process?: ProcessWatch | undefined;
-  records?: CallRecords | undefined;
-  disturbance?: Disturbance | undefined;
-  caches?: ObservedFiles["caches"];
-  wroteNothing?: boolean;
-}
-
 /** Observes one attempt of a call. */
 export class CallWatch implements CallFiles {
   readonly #session: SessionWatch;
@@ -144,12 +111,14 @@ export class CallWatch implements CallFiles {
   #programRecords: CallRecords[] = [];
   /** The Python process of the call, once that has imported the function. */
   #python: ProcessWatch | undefined;
+  readonly #lines: AttemptLines;
   readonly unfinished: UnfinishedAttempt;
 
   constructor(session: SessionWatch, call: WatchedCall, recorder: NodeRecorder | undefined) {
     this.#session = session;
     this.#call = call;
     this.#recorder = recorder;
+    this.#lines = new AttemptLines(session, call);
     this.unfinished = new UnfinishedAttempt(session, call.id, (all) => this.#activitySoFar(all));
   }
 
@@ -263,7 +232,7 @@ export class CallWatch implements CallFiles {
     } else if (this.#attempt !== undefined) {
       // Running out of memory starts the call again, in another process.
       const isRestarted = this.#attempt.process !== undefined;
-      if (isRestarted) this.#record(this.#attempt, "failed", undefined);
+      if (isRestarted) this.#lines.record(this.#attempt, "failed", undefined);
       const { caches, wroteNothing } = files;
       Object.assign(this.#attempt, {
         activity,
@@ -294,7 +263,7 @@ export class CallWatch implements CallFiles {
       .stale.push(...staleOutputsUsed(activity, session.staleOutputs, this.#call.id));
     const outputs = [...activity.outputs, ...process.takeUpdated(activity.openedForUpdate)];
     if (outputs.length > 0)
-      this.#addLine("failed", { outputs, ...process.takePersistent(session) });
+      this.#lines.addLine("failed", { outputs, ...process.takePersistent(session) });
   }
 
   /**
@@ -314,11 +283,11 @@ export class CallWatch implements CallFiles {
     );
     const error = lost === undefined ? attempt.disturbance?.error : new VariableLostError(lost);
     if (error !== undefined) {
-      this.#record(attempt, "failed", undefined);
+      this.#lines.record(attempt, "failed", undefined);
       throw error;
     }
     const stale = this.#staleOutputsUsed(activity, process);
-    this.#record(attempt, stale.length === 0 ? "succeeded" : "failed", value, stale);
+    this.#lines.record(attempt, stale.length === 0 ? "succeeded" : "failed", value, stale);
     const [first] = stale;
     if (first !== undefined) throw new StaleOutputError(this.#shown(stale), first.reason);
     this.unfinished.remove();
@@ -343,7 +312,7 @@ export class CallWatch implements CallFiles {
     const attempt = this.#finish();
     if (attempt === undefined) return undefined;
     const { revision, replaces } = this.#session.rules;
-    this.#record(attempt, "failed", undefined);
+    this.#lines.record(attempt, "failed", undefined);
     if (replaces && attempt.wroteNothing)
       this.#session.record({ state: "untouched", i: this.#call.id, revision });
     return attempt.disturbance?.error;
@@ -368,124 +337,4 @@ export class CallWatch implements CallFiles {
     if (own.text !== "" || this.#programRecords.length > 0)
       attempt.activity = this.#executorActivity([own, ...this.#programRecords]);
   }
-
-  #record(
-    attempt: Attempt,
-    state: AttemptLine["state"],
-    value: unknown,
-    stale: readonly StaleOutput[] = [],
-  ): void {
-    const session = this.#session;
-    const { activity, process } = attempt;
-    if (activity !== undefined) process?.add(activity);
-    const gaps = [...(process?.gaps ?? activity?.gaps ?? [])];
-    const own = activity === undefined ? [] : [...activity.used, ...this.#namedSizes(activity)];
-    // A call that fails right after it has missed a file leaves no answer behind for later calls.
-    const last = own.findLast(([kind]) => kind === "path" || kind === "file");
-    const kept =
-      state === "failed" && last?.[2] === "absent" ? own.filter((one) => one !== last) : own;
-    const used = [
-      ...(process?.persistent.addCall(kept, this.#call.callArgs, attempt.caches) ?? own),
-    ];
-    const outputs = [
-      ...(activity?.outputs ?? []),
-      ...(process?.takeUpdated(activity?.openedForUpdate) ?? []),
-    ];
-    this.#addNamed(attempt, { used, outputs }, gaps.length > 0);
-    if (state === "succeeded")
-      this.#addProducts(attempt, { used, outputs }, { value, hasGaps: gaps.length > 0 });
-    // Only a result says which software counts, since a failed attempt may have had the wrong installation.
-    const common =
-      state === "failed"
-        ? []
-        : (process?.takeCommon(session) ?? (activity ? session.newCommonEntries(activity) : []));
-    const lists = used.length + outputs.length === 0 ? {} : session.toLists(used, outputs.length);
-    if (lists === undefined) gaps.push("a call used too many files");
-    const hasProgram = session.rules.command !== undefined || !!activity?.executed.size;
-    this.#addLine(state, {
-      ...(hasProgram && own.some(([kind]) => kind === "path") && { ranPrograms: true }),
-      ...(lists ?? { used: used.slice(0, session.rules.entriesPerCall) }),
-      ...process?.takePersistent(session),
-      outputs: lists === undefined ? outputs.slice(0, session.rules.entriesPerCall) : outputs,
-      uses: process?.takeUses(session) ?? [],
-      versions: state === "succeeded" ? (process?.versions.splice(0) ?? []) : [],
-      readBack: state === "succeeded" ? (attempt.disturbance?.readBack ?? []) : [],
-      damaged: attempt.disturbance?.damaged ?? [],
-      ...{ common, gaps, stale: stale.map(({ path }) => path) },
-    });
-  }
-
-  /** Measured sizes count only in the folders that the call names, since scripts run `du .` for their logs. */
-  #namedSizes({ measured }: FileActivity): Dependency[] {
-    const { cwd } = this.#session.rules;
-    const isNamed = (folder: string) =>
-      this.#call.paths.has(folder) && !`${cwd}/`.startsWith(`${folder}/`);
-    return measured.filter(([, path]) => ancestorsOf(path).some(isNamed));
-  }
-
-  /** Adds what the call's named paths show beyond its records. */
-  #addNamed({ named }: Attempt, { used, outputs }: Lists, hasGaps: boolean): void {
-    if (named.size === 0) return;
-    const known = new Set([
-      ...used.filter(isRead).map(([, path]) => path),
-      ...outputs.map(([path]) => path),
-    ]);
-    for (const [path, stamp] of named) {
-      if (known.has(path)) continue;
-      if (stamp !== undefined) used.push(["named", path, stamp]);
-      else if (hasGaps && statOf(path) !== undefined) outputs.push(outputOf(path, "made"));
-    }
-  }
-
-  #addProducts(
-    attempt: Attempt,
-    { used, outputs }: Lists,
-    end: { value: unknown; hasGaps: boolean },
-  ): void {
-    const { makes } = this.#call;
-    if (outputs.length + makes.length === 0) return;
-    const declared = declaredOutputs(
-      makes,
-      outputs,
-      end.hasGaps ? attempt.startMs - rerunLimits.clockSkewMs : undefined,
-    );
-    const declaredPaths = new Set(declared.map(([path]) => path));
-    const userFiles = this.#session.userFilesFor(attempt.records ?? { env: process.env });
-    const others = essentialOutputs(
-      outputs.filter(([path]) => !declaredPaths.has(path)),
-      {
-        value: end.value,
-        cwd: this.#session.rules.cwd,
-        lookedAt: attempt.activity?.lookedAt ?? new Set(),
-        isTemporary: (path) => userFiles.isTemporary(path),
-      },
-    );
-    for (const entry of others) used.push(entry);
-    const known = new Set(outputs);
-    for (const output of declared) {
-      if (!known.has(output)) outputs.push(output);
-      if (output[2] !== undefined) used.push(["declared", output[0], output[2]]);
-    }
-  }
-
-  #addLine(state: AttemptLine["state"], fields: Partial<AttemptLine>): void {
-    const entries = Object.entries(fields).filter(
-      ([, value]) => !Array.isArray(value) || value.length > 0,
-    );
-    if (entries.length === 0) return;
-    const { revision, cwd } = this.#session.rules;
-    this.#session.record({
-      state,
-      i: this.#call.id,
-      revision,
-      cwd,
-      t: Date.now(),
-      ...Object.fromEntries(entries),
-    });
-  }
-}
-
-interface Lists {
-  readonly used: Dependency[];
-  readonly outputs: Output[];
 }

@@ -8,11 +8,8 @@ export interface CallsReport {
   readonly where: CallLocation;
   /** The duration of each call, excluding the shared time for syncing results to disk. */
   readonly durationsMs: readonly number[];
-  /**
-   * Each call's usage: null if not measured, or `found` if another attempt had stored the result. Older
-   * workers omit this.
-   */
-  readonly usages?: readonly Measured[];
+  /** Each call's usage: null if not measured, or `found` if another attempt had stored the result. */
+  readonly usages: readonly Measured[];
   /** Each call's result. Null if the call failed or its result is in `encoded`. */
   readonly values: readonly unknown[];
   /** Results that are encoded separately, so that one which cannot be decoded does not fail the other calls. */
@@ -20,7 +17,7 @@ export interface CallsReport {
   readonly failures: readonly CallFailure[];
   /** The output of the calls, if the user asked to see it. */
   readonly logs: readonly { readonly at: number; readonly text: string }[];
-  /** The first warning about a program. Older workers omit this. */
+  /** The first warning about a program. */
   readonly warning?: { readonly at: number; readonly text: string } | undefined;
   /** The calls that showed Python warnings, with the categories of those. Omitted if there are none. */
   readonly warned?: { readonly at: number; readonly categories: readonly string[] }[];

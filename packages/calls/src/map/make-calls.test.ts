@@ -6,8 +6,9 @@ import { promiseHooks } from "node:v8";
 import { AcmeError } from "@acme/protocol";
 import { decodeError, decodeValue, encodeError } from "@acme/serialize";
 import { expect, test } from "vitest";
+import type { ResultStore } from "./call-job.js";
 import { type CallsReport, reportIn, reportOrThrow } from "./calls-report.js";
-import { type ResultStore, runTaskCalls } from "./make-calls.js";
+import { runTaskCalls } from "./make-calls.js";
 import { writeResults } from "./write-results.js";
 
 const layout = { ownCount: 1, arguments: [{ from: "own", at: 0 } as const] };

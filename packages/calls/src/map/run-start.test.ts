@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { makeSubfolder } from "@acme/runtime/files";
 import { expect, onTestFinished, test } from "vitest";
 import { startsFolder } from "../starts/start-files.js";
-import { type CallJob, runTaskCalls } from "./make-calls.js";
+import type { CallJob } from "./call-job.js";
+import { runTaskCalls } from "./make-calls.js";
 import { runAsStart } from "./run-start.js";
 
 test("a missed result has the time of its series, and the place of its last start", async () => {

@@ -7,9 +7,9 @@ import { missedResult } from "../starts/core/start-rules.js";
 import { jobTime } from "../starts/job-clock.js";
 import { startsFolder } from "../starts/start-files.js";
 import { takeTurn } from "../starts/take-turn.js";
+import type { CallJob, SentCalls } from "./call-job.js";
 import { CallStart } from "./call-start.js";
 import type { CallsReport } from "./calls-report.js";
-import type { CallJob, SentCalls } from "./make-calls.js";
 import { usageOfStarts } from "./missed-usage.js";
 
 /** @param sent - has one call */
@@ -29,7 +29,7 @@ export async function runAsStart<Job extends CallJob>(
     start = new CallStart(turn, watch.revision, time);
     const startJob = { ...job, context: { ...context, start } };
     const report = await start.finish(await run(startJob, missedResult(turn.earlier, watch)));
-    const usage = report.usages?.[0] === "found" && usageOfStarts(turn.earlier, watch.revision);
+    const usage = report.usages[0] === "found" && usageOfStarts(turn.earlier, watch.revision);
     if (!usage) return report;
     const where = { worker: "", host: usage.host, jobId: usage.job ?? "" };
     return { ...report, where, durationsMs: [usage.ms], usages: [null] };

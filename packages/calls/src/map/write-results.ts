@@ -13,8 +13,9 @@ import {
 } from "@acme/runs/write";
 import { existsNow, isGone, systemErrorCode } from "@acme/runtime/files";
 import { exportsOf } from "@acme/serialize";
+import type { CallJob, SentCalls } from "./call-job.js";
 import { type CallsReport, reportOrThrow } from "./calls-report.js";
-import { type CallJob, runTaskCalls, type SentCalls } from "./make-calls.js";
+import { runTaskCalls } from "./make-calls.js";
 import { runAsStart } from "./run-start.js";
 
 /**

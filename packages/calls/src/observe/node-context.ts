@@ -43,7 +43,7 @@ export function hookArguments({ recording, findCaller }: HookContext): void {
         const caller = findCaller(handler.get as AnyFunction);
         isRecorded =
           caller === "user" || (caller === "package" && parserPattern.test(`${new Error().stack}`));
-        if (isRecorded) recording.addLasting({ kind: "V", path: contextNames.commandLine });
+        if (isRecorded) recording.addPersistent({ kind: "V", path: contextNames.commandLine });
       }
       return Reflect.get(target, name);
     },
@@ -71,7 +71,7 @@ export function hookTimeZone({ recording, findCaller }: HookContext): void {
     intercept(holder, name, (args, proceed, trap) => {
       const mayCount = undoSteps.length > 0 && recording.isOn && isLocal(args);
       if (mayCount && recording.counts(findCaller(trap))) {
-        recording.addLasting({ kind: "V", path: contextNames.timeZone });
+        recording.addPersistent({ kind: "V", path: contextNames.timeZone });
         for (const undo of undoSteps.splice(0)) undo();
       }
       return proceed();

@@ -81,7 +81,7 @@ export class LoadedModules {
       const path = orElse(() => realpathSync.native(event.path), event.path);
       if (this.#modules.get(path) === version.ctimeMs) return;
       this.#modules.set(path, version.ctimeMs);
-      this.#recording.addLasting({ kind: "C", path, version });
+      this.#recording.addPersistent({ kind: "C", path, version });
     }
   }
 
@@ -90,11 +90,11 @@ export class LoadedModules {
     if (this.#packages.ownerOf(path) !== "user") return;
     const endings = extname(path) === "" ? [".js", ".json", ".ts", "/index.js"] : [""];
     for (const file of endings.map((one) => path + one))
-      if (!existsSync(file)) this.#recording.addLasting({ kind: "N", path: file });
+      if (!existsSync(file)) this.#recording.addPersistent({ kind: "N", path: file });
   }
 
   #onPackage(file: string, name: string): void {
-    this.#recording.addLasting({ kind: "I", path: file });
+    this.#recording.addPersistent({ kind: "I", path: file });
     if (!addonPackages.has(name)) return;
     // acme may have loaded the addon for itself, in which case Node will not load it again.
     const loaded = Object.keys(createRequire(import.meta.url).cache);
@@ -105,7 +105,7 @@ export class LoadedModules {
   #onAddon(path: string): void {
     if (this.#addons.has(path)) return;
     this.#addons.add(path);
-    this.#recording.addLasting({ kind: "G addon", path });
+    this.#recording.addPersistent({ kind: "G addon", path });
   }
 }
 

@@ -35,11 +35,11 @@ export class Recording {
   }
 
   add(record: NodeRecord): void {
-    if (this.#isInCall || !this.isInTask) this.addLasting(record);
+    if (this.#isInCall || !this.isInTask) this.addPersistent(record);
   }
 
   /** Adds a record even between the calls of a task, because what it describes happens only once. */
-  addLasting(record: NodeRecord): void {
+  addPersistent(record: NodeRecord): void {
     const list = this.#list();
     const charsBefore = list.text.length;
     list.add(record);
@@ -87,7 +87,7 @@ export class Recording {
   #endPeriod(): void {
     this.period += 1;
     if (this.#pending.size === 0) return;
-    for (const changes of this.#pending) for (const one of changes) this.addLasting(one);
+    for (const changes of this.#pending) for (const one of changes) this.addPersistent(one);
     this.#pending.clear();
   }
 

@@ -11,7 +11,7 @@ const read = (name: string, mtimeMs = 1): Dependency => [
 ];
 const names = (reads: readonly Dependency[]) => reads.map(([, path]) => path.slice("/p7/".length));
 
-/** Returns a function that makes a call. `lasting` has what that call has added for all later ones. */
+/** Returns a function that makes a call. `persistent` has what that call has added for all later ones. */
 function newProcess() {
   const process = new PersistentEntries("/p7");
   return (input: unknown, ...opened: string[]) => {
@@ -20,7 +20,7 @@ function newProcess() {
       opened.map((name) => read(name)),
       [input],
     );
-    return { reads: names(used), lasting: names(process.entries.slice(countBefore)) };
+    return { reads: names(used), persistent: names(process.entries.slice(countBefore)) };
   };
 }
 
@@ -32,7 +32,7 @@ test.each([
   ["/p7/data/a.txt", "data/a.txt"],
   [{ subject: "ann", rate: 2 }, "ann/eeg.mat"],
 ])("the input %j names %s, which only its call depends on", (input, path) => {
-  expect(newProcess()(input, path)).toEqual({ reads: [path], lasting: [] });
+  expect(newProcess()(input, path)).toEqual({ reads: [path], persistent: [] });
 });
 
 test.each([
@@ -43,7 +43,7 @@ test.each([
   [5, "rate_0.5.csv"],
   [7, "in-the-project.txt"],
 ])("the input %j does not name %s, which later calls depend on too", (input, path) => {
-  expect(newProcess()(input, path).lasting).toEqual([path]);
+  expect(newProcess()(input, path).persistent).toEqual([path]);
 });
 
 test("a file that a map's shared argument names counts only for later maps with that argument", () => {
@@ -74,7 +74,7 @@ test("a cached file of a subject counts for the later calls of that subject only
   const call = newProcess();
   call({ subject: "ann", rate: 1 }, "ann.txt");
   call({ subject: "bob", rate: 1 }, "bob.txt");
-  expect(call({ subject: "ann", rate: 2 })).toEqual({ reads: ["ann.txt"], lasting: [] });
+  expect(call({ subject: "ann", rate: 2 })).toEqual({ reads: ["ann.txt"], persistent: [] });
 });
 
 test("a cached file counts for a pair that has its subject in any place", () => {
@@ -98,11 +98,11 @@ test("an unexplained cache hit makes all later calls depend on the cached files"
 
 test("a name is a coincidence if the next call has no such file of its own", () => {
   const call = newProcess();
-  expect(call(0, "weights_0.npy", "data/0.txt").lasting).toEqual([]);
-  expect(call(1, "data/1.txt").lasting).toEqual(["weights_0.npy"]);
+  expect(call(0, "weights_0.npy", "data/0.txt").persistent).toEqual([]);
+  expect(call(1, "data/1.txt").persistent).toEqual(["weights_0.npy"]);
 });
 
-test("each version of a lasting file is reported once", () => {
+test("each version of a persistent file is reported once", () => {
   const files = new PersistentEntries("/p7");
   expect(files.entries).toEqual([]);
   files.addImport([read("a")]);
@@ -120,13 +120,13 @@ test.each<[Dependency, boolean]>([
   [["path", "/p7/ann.exclude", "absent"], false],
   [["link", "/p7/latest", "v1"], true],
   [["updated", "/p7/all.db", { bytes: 1, mtimeMs: 1 }], false],
-])("whether %j of the call for ann counts for all later calls: %s", (entry, isLasting) => {
+])("whether %j of the call for ann counts for all later calls: %s", (entry, isPersistent) => {
   const process = new PersistentEntries("/p7");
   expect(process.addCall([entry], ["ann"])).toEqual([entry]);
-  expect(process.entries).toEqual(isLasting ? [entry] : []);
+  expect(process.entries).toEqual(isPersistent ? [entry] : []);
 });
 
 test("beyond the limit, the files of one value count for all later calls", () => {
   const many = Array.from({ length: rerunLimits.filesPerValue + 1 }, (_, at) => `ann/${at}.png`);
-  expect(newProcess()("ann", ...many).lasting).toEqual(many.slice(-1));
+  expect(newProcess()("ann", ...many).persistent).toEqual(many.slice(-1));
 });

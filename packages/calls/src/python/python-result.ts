@@ -24,7 +24,7 @@ export type PythonResult = readonly [
   value: unknown,
 ];
 
-/** The return value of the `calls` script in `@acme/python`. An older client's script omits the duration. */
+/** What a Python call returns. Only the script on Dask's workers adds the duration. */
 export type PythonReport = readonly [...PythonResult, shown: string, durationMs?: number];
 
 type TypedResult = [PythonTypes, string[], unknown[], ReturnedKind];

@@ -1,8 +1,6 @@
 // Exports the client core (a state machine without I/O) to the client's I/O code and to the simulator.
 
 export { GcTrigger } from "./gc-trigger.js";
-/** @deprecated Use `GatherRequest`. */
-export type { GatherRequest as GatherOrder } from "./state.js";
 export {
   type ClientEvent,
   type ClientLogEntry,

@@ -1,4 +1,4 @@
-// Collects the limits of maps into the public `mapLimits`. Each limit is defined near the code that uses
+// Collects the limits of maps for other packages. Each limit is defined near the code that uses
 // it.
 
 import { callLimits } from "@acme/calls";
@@ -15,16 +15,4 @@ export const mapLimits = Object.freeze({
   ...messageLimits,
   ...dispatchLimits,
   ...callLimits,
-  /** @deprecated Use `failuresShown`. */
-  failuresTold: storageLimits.failuresShown,
-  /** @deprecated Use `fileNamesShown`. */
-  fallbacksTold: storageLimits.fileNamesShown,
-  /** @deprecated Use `inlineElements`. */
-  elementsTold: storageLimits.inlineElements,
-  /** @deprecated Use `runFolderWarning`. */
-  runFoldersTold: storageLimits.runFolderWarning,
-  /** @deprecated Use `indexesShown`. */
-  indexesTold: messageLimits.indexesShown,
-  /** @deprecated Use `sharedWarningBytes`. */
-  sharedToldBytes: dispatchLimits.sharedWarningBytes,
 });

@@ -1,13 +1,21 @@
 // One connection to the scheduler: registers the client, then streams messages in both directions. Messages
 // for Dask's own scheduler are translated here.
-import { createRequire } from "node:module";
+
 import { isDeepStrictEqual } from "node:util";
-import { type CloseInfo, type Connection, connect, type Security, Stream } from "@acme/comm";
+import {
+  type CloseInfo,
+  type Connection,
+  connect,
+  releaseRefusal,
+  type Security,
+  Stream,
+} from "@acme/comm";
 import {
   acmeProtocol,
   type ClientId,
   type ClientToScheduler,
   keysInMemory,
+  release,
   type SchedulerToClient,
   schedulerToClient,
   type WireMap,
@@ -84,11 +92,14 @@ export class SchedulerLink {
     const limits = { queuedBytes: clientLimits.queuedBytes };
     const connectOptions = { security, limits, timeoutMs: connectMs, signal, retry: true };
     const connection = await connect(address, connectOptions);
+    const refusal = releaseRefusal(connection, "client");
+    if (refusal !== undefined) {
+      connection.abort("another release");
+      throw new RegistrationError(address, refusal);
+    }
     const identity = await queryIdentity(connection, options);
     const link = new SchedulerLink({ address, security }, connection, identity);
-    const extraFields = identity.isDask
-      ? { versions: {} }
-      : { ...acmeRegistration(), columns: true };
+    const extraFields = identity.isDask ? { versions: {} } : acmeRegistration();
     await link.#register(options, timeoutMs, () =>
       connection.send({
         op: "register-client",
@@ -236,7 +247,7 @@ export class SchedulerLink {
     const messages: SchedulerToClient[] = [];
     for (const rawMessage of this.#takeReply(batch)) {
       if (rawMessage.get("op") === keysInMemory.op) {
-        keysInMemory.unfold(rawMessage, messages);
+        keysInMemory.unpack(rawMessage, messages);
         continue;
       }
       const message = schedulerToClient.read(rawMessage);
@@ -326,13 +337,10 @@ function translate(message: ClientToScheduler, { messages, replies }: Translatio
   }
 }
 
-const require = createRequire(import.meta.url);
-const { version } = require("@acme/client/package.json") as { version: string };
-
 /** Returns this process's versions in Dask's format. */
 export const hostVersions = (): object => ({
   host: { node: process.versions.node, OS: process.platform, machine: process.arch },
-  packages: { acme: version },
+  packages: { acme: release },
 });
 
 const acmeRegistration = () => ({ versions: hostVersions(), acme: acmeProtocol });

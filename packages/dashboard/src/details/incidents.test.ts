@@ -37,6 +37,7 @@ const map = {
   endedMs: 9,
   folder: null,
   container: null,
+  reportCommand: null,
   failures: [call(8), call(3)],
   kinds: [
     { kind: "Error: sample … is bad", count: 36, firstMs: 110, lastMs: 900 },

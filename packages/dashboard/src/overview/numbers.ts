@@ -73,7 +73,7 @@ export interface PastFunction {
 
 /** Lists the functions that remain only in the task stream, by descending compute time. */
 export function pastFunctions(
-  { functions, outcomes = [] }: Status,
+  { functions, outcomes }: Status,
   timeline: Pick<Timeline, "functions" | "spent">,
 ): readonly PastFunction[] {
   const live = new Set(functions.map(({ name }) => name));
@@ -105,14 +105,14 @@ export function countRan(status: Status): number {
 }
 
 /** Returns what the counts are of: calls if all work comes from maps, and otherwise tasks. */
-export function workUnit({ outcomes = [], functions }: Status): "call" | "task" {
+export function workUnit({ outcomes, functions }: Status): "call" | "task" {
   const mapped = new Set(outcomes.flatMap(({ name, map }) => (map ? name : [])));
   const names = [...outcomes, ...functions].map(({ name }) => name);
   return mapped.size > 0 && names.every((name) => mapped.has(name)) ? "call" : "task";
 }
 
 /** Whether the profile shows the function's own code. */
-export const hasProfile = ({ outcomes = [] }: Status, name: string): boolean =>
+export const hasProfile = ({ outcomes }: Status, name: string): boolean =>
   outcomes.find((one) => one.name === name)?.map?.hasProfile !== false;
 
 /** Returns tasks per second between two status responses, or null if they cannot be compared. */

@@ -64,7 +64,7 @@ function OverviewContent({ status, isFinal }: ContentProps) {
             </Steady>
           </Panel>
         )}
-        {isFinal || (isRecorded && !status.longest?.length) ? null : (
+        {isFinal || (isRecorded && !status.longest.length) ? null : (
           <LongestRunning status={status} />
         )}
         <Panel title="Over time" class="whole">

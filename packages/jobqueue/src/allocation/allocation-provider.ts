@@ -109,7 +109,7 @@ async function startCluster(
   endReason: () => Promise<string | undefined>,
 ): Promise<AllocationCluster> {
   // Load these on demand, because every program imports the providers.
-  const { prepareJob } = await import("../start-parts.js");
+  const { prepareJob } = await import("../prepare-job.js");
   const { schedulerInProcess } = await import("../scheduler/own-scheduler.js");
   const { AllocationCluster } = await import("./allocation-cluster.js");
   const { jobScriptPrologue } = jobOptionsFor("slurm", request).options;

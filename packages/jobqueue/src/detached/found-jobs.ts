@@ -1,7 +1,7 @@
 // Pure functions that combine a detached run's job records with the queue listing, to find which jobs
 // belong to the run and what state they are in. A detached run is a map that continues without the user's
 // process, driven by a coordinator process that another may succeed.
-import type { JobKeeper, RunJob } from "@acme/client";
+import type { RunJob, RunProcess } from "@acme/client";
 import {
   type AdoptedJob,
   type DetachedOptions,
@@ -37,11 +37,11 @@ export interface Takeover {
  */
 export function planTakeover(
   cluster: string,
-  keeper: JobKeeper,
+  runProcess: RunProcess,
   records: readonly RecordedJob[],
   statuses: readonly JobStatus[] | undefined,
 ): Takeover {
-  const { coordinates, ownJob, predecessor, runName } = keeper;
+  const { coordinates, ownJob, predecessor, runName } = runProcess;
   const tag = workersTag(cluster);
   const recorded = new Map(
     records.filter((job) => job.tag === tag).map((job) => [slotName(job.ref), job]),
@@ -79,11 +79,11 @@ export function planTakeover(
       ownJob: ownJob?.name ?? null,
       previousJob: predecessor?.job,
       hasEarlierJobs: recorded.size > 0,
-      quota: keeper.earlierQuota?.(cluster),
+      quota: runProcess.earlierQuota?.(cluster),
       keepsStandby:
         ownJob !== undefined && (ownJob.hasWorker ? names.has(ownJob.name) : cluster === runName),
       isRefusalFinal: canSubmitFromJob && recorded.size === 0 && found.length === 0,
-      endedCalls: keeper.endedCalls(),
+      endedCalls: runProcess.endedCalls(),
       lastUsedRound: endedJobMarks.reduce<DetachedOptions["lastUsedRound"]>(laterMark, null),
       lastEnd: describeLastEnd(recorded, statuses ?? []),
     },

@@ -28,7 +28,7 @@ export async function continueCluster(
 ): Promise<JobQueueCluster> {
   const run = kept as KeptCluster;
   const cluster = await startFromRecord(system, run, recordedOptions(run) ?? {});
-  const { ownJob, runName } = run.keeper ?? {};
+  const { ownJob, runName } = run.runProcess ?? {};
   // A coordinator inside a job must never wait for another job. Other coordinators wait for the first
   // worker, which shows whether the nodes can see the run folder.
   if (ownJob !== undefined || run.name !== runName || isOneOfSeveral) return cluster;

@@ -1,6 +1,6 @@
 // Lists, submits and cancels the batch jobs of a detached run, on behalf of the client package.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { CandidateJob, JobKeeper, KeptCluster, RunJob, RunJobs } from "@acme/client";
+import type { CandidateJob, KeptCluster, RunJob, RunJobs, RunProcess } from "@acme/client";
 import { definedOnly } from "@acme/runtime/values";
 import { slotName } from "../core/index.js";
 import type { JobRef, JobStatus } from "../drivers/driver.js";
@@ -13,6 +13,7 @@ import { readTail } from "../shell/job-logs.js";
 import { shellLimits } from "../shell/limits.js";
 import { localDriver, siteDriver } from "../shell/local-driver.js";
 import { QueuePoll } from "../shell/queue-poll.js";
+import { launcherCommand } from "./detached-setup.js";
 import { coordinatorTag, type RunRecords, toRunJob } from "./found-jobs.js";
 import {
   cancelledByRun,
@@ -25,7 +26,6 @@ import {
   recordOutcomeJob,
 } from "./job-records.js";
 import { type DetachableSystem, startFromRecord } from "./kept-cluster.js";
-import { launcherCommand } from "./kept-parts.js";
 import { OutcomeJobs, outcomeRef } from "./outcome-jobs.js";
 
 export class BatchRunJobs implements RunJobs {
@@ -44,7 +44,7 @@ export class BatchRunJobs implements RunJobs {
 
   async submitCandidate(candidate: CandidateJob): Promise<string> {
     const { launcher, memoryBytes: memory, partition, walltime, account, jobOptions } = candidate;
-    const { prepareJob } = await import("../start-parts.js");
+    const { prepareJob } = await import("../prepare-job.js");
     const queue = partition === "auto" ? undefined : partition;
     const coordinatorOptions = { in: "job", jobName: "acme-coordinator", memory } as const;
     const options = schedulerJobOptions(
@@ -71,8 +71,8 @@ export class BatchRunJobs implements RunJobs {
     return slotName(refs[0] as JobRef);
   }
 
-  async replenish(name: string, jobs: number, keeper: JobKeeper): Promise<void> {
-    const kept = { name, folder: this.#run.folder, keeper };
+  async replenish(name: string, jobs: number, runProcess: RunProcess): Promise<void> {
+    const kept = { name, folder: this.#run.folder, runProcess };
     const options = recordedOptions(kept);
     if (options === undefined) return;
     const nWorkers = jobs * (options.processes ?? 1);
@@ -145,7 +145,7 @@ export class BatchRunJobs implements RunJobs {
     const cluster = tag?.split(":")[1] ?? "";
     const options = recordedOptions({ ...this.#run, name: cluster });
     if (ref === undefined || options === undefined) return undefined;
-    const { prepareJob } = await import("../start-parts.js");
+    const { prepareJob } = await import("../prepare-job.js");
     const { job } = prepareJob(this.#system, options, cluster);
     const log = siteDriver(await this.#driver(), job).logFile(job, ref);
     const output = await readTail(log, shellLimits.tailBytes);

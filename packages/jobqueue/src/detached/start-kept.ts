@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KeptCluster } from "@acme/client";
 import type { JobQueueOptions } from "../cluster-options.js";
-import type { ClusterParts, DetachedParts } from "../cluster-parts.js";
+import type { ClusterSetup, DetachedSetup } from "../cluster-setup.js";
 import { type JobReport, slotName } from "../core/index.js";
 import type { JobStatus } from "../drivers/driver.js";
 import { WorkersNotStartedError } from "../errors.js";
@@ -16,15 +16,15 @@ import { recordedOptions, recordOptions } from "./job-records.js";
 /** @throws SubmitError if the first jobs are rejected; WorkersNotStartedError if they can never run */
 export async function startDetached(
   cluster: JobQueueCluster,
-  parts: ClusterParts,
+  setup: ClusterSetup,
   options: JobQueueOptions,
 ): Promise<void> {
-  const { keeper, returning, running } = parts.kept as DetachedParts;
+  const { runProcess, returning, running } = setup.detached as DetachedSetup;
   const run = (options.scheduler as { readonly kept: KeptCluster }).kept;
   const isNew = recordedOptions(run) === undefined;
-  if (isNew || !keeper.coordinates) await cluster.scale(options.nWorkers ?? 0);
+  if (isNew || !runProcess.coordinates) await cluster.scale(options.nWorkers ?? 0);
   if (isNew) {
-    await rejectImpossibleJobs(cluster, parts);
+    await rejectImpossibleJobs(cluster, setup);
     recordOptions(run, options);
   }
   // Wait for returning workers, or their running calls would be started again elsewhere. Also wait for the
@@ -40,16 +40,16 @@ export async function startDetached(
   }
 }
 
-async function rejectImpossibleJobs(cluster: JobQueueCluster, parts: ClusterParts): Promise<void> {
+async function rejectImpossibleJobs(cluster: JobQueueCluster, setup: ClusterSetup): Promise<void> {
   const refs = cluster.jobs().flatMap(({ ref }) => ref ?? []);
   const names = new Set(refs.map(slotName));
-  const poll = new QueuePoll(parts.driver, parts.commands);
+  const poll = new QueuePoll(setup.driver, setup.commands);
   // If the poll fails, keep the jobs. The run's status will show why they are pending.
   const queryStatuses = async () =>
     (await poll.query(refs).catch(() => [])).filter(({ ref }) => names.has(slotName(ref)));
   // Give SLURM time to examine the new jobs, since this is the only chance to reject an impossible request.
   const deadlineMs =
-    performance.now() + (parts.driver.system === "slurm" ? shellLimits.examinedMs : 0);
+    performance.now() + (setup.driver.system === "slurm" ? shellLimits.examinedMs : 0);
   const isUnexamined = ({ state, reason }: JobStatus) => state === "pending" && reason === "";
   let statuses = await queryStatuses();
   while (statuses.length > 0 && statuses.every(isUnexamined) && performance.now() < deadlineMs) {

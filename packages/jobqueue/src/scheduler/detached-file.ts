@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { wrongArgument } from "@acme/protocol";
 import { cleanUpSync } from "@acme/runtime/files";
 import type { JobQueueOptions } from "../cluster-options.js";
-import type { AdoptedJobs, ClusterParts } from "../cluster-parts.js";
+import type { AdoptedJobs, ClusterSetup } from "../cluster-setup.js";
 import type { BatchSystem, JobRef } from "../drivers/driver.js";
 import { DetachError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
@@ -120,7 +120,7 @@ export function claimCluster(marker: string): ClaimedCluster {
 }
 
 /** @throws DetachError if the cluster cannot go on without this process */
-export function detachContact({ scheduler, directory, driver, tag }: ClusterParts): ClusterContact {
+export function detachContact({ scheduler, directory, driver, tag }: ClusterSetup): ClusterContact {
   const { name, folder } = directory;
   if (scheduler.place === "process") {
     const advice = 'start the cluster with scheduler: { in: "job" }';
@@ -134,7 +134,7 @@ export function detachContact({ scheduler, directory, driver, tag }: ClusterPart
 }
 
 export function toSavedCluster(
-  { job, script, ownLogs, scheduler, security, options }: ClusterParts,
+  { job, script, ownLogs, scheduler, security, options }: ClusterSetup,
   contact: ClusterContact,
   jobs: AdoptedJobs,
 ): SavedCluster {

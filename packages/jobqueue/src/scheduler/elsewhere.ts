@@ -4,7 +4,7 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, statSync } from "node:fs";
 import { type Access, accessByAddress, accessByFile, accessByName } from "@acme/credentials";
-import type { ClusterIdentity } from "../cluster-parts.js";
+import type { ClusterIdentity } from "../cluster-setup.js";
 import { SchedulerAwayError } from "../errors.js";
 import type { SchedulerHandle } from "./scheduler-option.js";
 import { SchedulerWatch } from "./scheduler-watch.js";

@@ -5,7 +5,7 @@
 import { TurnLoop } from "@acme/comm";
 import { ProgramError } from "@acme/protocol";
 import { type Deferred, deferred } from "@acme/runtime";
-import type { DetachedParts } from "../cluster-parts.js";
+import type { DetachedSetup } from "../cluster-setup.js";
 import {
   type AdaptRules,
   type AdoptedJob,
@@ -57,7 +57,7 @@ export interface ReconcilerOptions {
   /** Whether the scheduler runs in this process. */
   readonly hostsScheduler: boolean;
   readonly watchdog: JobWatch;
-  readonly kept?: DetachedParts | undefined;
+  readonly kept?: DetachedSetup | undefined;
   readonly limits: Partial<ReconcileLimits>;
   readonly onChanged: (report: JobReport) => void;
   readonly onNotification: (notification: Notification) => void;
@@ -111,8 +111,8 @@ export class Reconciler {
     this.#loop = new TurnLoop({
       step: (events, now) => {
         const out = newOutbox();
-        const endedCalls = kept?.keeper.endedCalls();
-        const isSupervised = kept?.keeper.isSupervised?.();
+        const endedCalls = kept?.runProcess.endedCalls();
+        const isSupervised = kept?.runProcess.isSupervised?.();
         const progress =
           endedCalls === undefined ? [] : [{ type: "progress", endedCalls, isSupervised } as const];
         step(this.#state, [...progress, ...events], now, out);
@@ -204,7 +204,7 @@ export class Reconciler {
 
   #applyOutbox(out: ReconcileOutbox): void {
     const { kept, name } = this.#options;
-    if (out.demand !== null) kept?.keeper.onDemand(name, out.demand);
+    if (out.demand !== null) kept?.runProcess.onDemand(name, out.demand);
     for (const jobs of out.submit) void this.#submit(jobs);
     if (out.cancel.length > 0) void this.#cancel(out.cancel);
     for (const policy of new Set(out.retire.map((one) => one.orphanResults))) {
@@ -232,8 +232,8 @@ export class Reconciler {
     const script = (isStandby && kept?.standbyScript) || this.#options.script();
     // Check just before the command runs. While it was queued, the run may have ended or been taken over.
     const onStart = () => {
-      kept?.keeper.exitIfDisplaced();
-      if (kept?.keeper.maySubmit() === false) throw new ClusterClosedError("the run is ending");
+      kept?.runProcess.exitIfDisplaced();
+      if (kept?.runProcess.maySubmit() === false) throw new ClusterClosedError("the run is ending");
     };
     watchdog.submitting();
     try {
@@ -256,7 +256,7 @@ export class Reconciler {
   async #cancel(refs: readonly JobRef[]): Promise<void> {
     const { driver, commands, onLog, kept } = this.#options;
     const onStart = () => {
-      kept?.keeper.exitIfDisplaced();
+      kept?.runProcess.exitIfDisplaced();
       kept?.cancelling(refs);
     };
     for (const command of driver.cancel(refs)) {

@@ -42,8 +42,7 @@ export class WorkerFeed {
     const version = isFresh ? undefined : this.#version;
     const request = { op: "worker_sights", ...(version !== undefined && { version }) };
     const reply = (await this.#call(request)) as WireMap;
-    // Older schedulers omit this field.
-    this.nextTaskMs = Number(reply.get("next_task") ?? 0) * 1000;
+    this.nextTaskMs = Number(reply.get("next_task")) * 1000;
     const rows = reply.get("workers");
     if (!Array.isArray(rows)) return this.#bySlot;
     this.#version = String(reply.get("version"));
@@ -104,7 +103,7 @@ export class WorkerFeed {
     return { staying, lost: unretired.filter((address) => !connected.has(address)) };
   }
 
-  /** Sends the forecast for clients that wait for workers. Ignores errors, as Dask and older schedulers reject it. */
+  /** Sends the forecast for clients that wait for workers. Ignores errors, as Dask's scheduler rejects it. */
   async reportForecast(cluster: string, forecast: Forecast): Promise<void> {
     const request = { op: "expect_workers", cluster, ...forecast };
     await this.#call(request).catch(() => {});

@@ -7,7 +7,7 @@ import type { ClusterContact } from "../scheduler/detached-file.js";
 import { shellLimits } from "../shell/limits.js";
 import type { SparkApplication } from "./launch-spark.js";
 import { checkSparkOptions, type SparkOptions } from "./spark-options.js";
-import type { SparkParts } from "./start-spark.js";
+import type { SparkSetup } from "./start-spark.js";
 
 /**
  * A cluster whose workers run inside the tasks of a Spark application. It starts its own application, or uses the one
@@ -24,7 +24,7 @@ export class SparkCluster extends JobQueueCluster {
   readonly applicationId: string;
   readonly #application: SparkApplication;
 
-  private constructor(parts: SparkParts) {
+  private constructor(parts: SparkSetup) {
     super(parts);
     this.#application = parts.application;
     this.applicationId = parts.applicationId;

@@ -1,4 +1,4 @@
-// Creates the parts of a Spark cluster: the application, the cluster directory, a scheduler that executors
+// Creates the setup of a Spark cluster: the application, the cluster directory, a scheduler that executors
 // can reach, and the workers' script. The workers are submitted later.
 
 import { readFileSync } from "node:fs";
@@ -8,15 +8,15 @@ import { loadConfig } from "@acme/config";
 import { clustersFolder } from "@acme/credentials";
 import { makeFolder } from "@acme/credentials/process-space";
 import { cleanUpSync } from "@acme/runtime/files";
-import type { ClusterParts } from "../cluster-parts.js";
+import type { ClusterSetup } from "../cluster-setup.js";
 import { CommandError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import { withSchedulerSettings } from "../options/scheduler-settings.js";
+import { prepareJob } from "../prepare-job.js";
 import { createOwnedDirectory, type OwnedDirectory } from "../scheduler/own-directory.js";
 import { schedulerInProcess } from "../scheduler/own-scheduler.js";
 import { schedulerHost } from "../scheduler-place.js";
 import type { JobWatch } from "../shell/watchdog.js";
-import { prepareJob } from "../start-parts.js";
 import { workerCommand } from "../worker-command.js";
 import { SparkStartError } from "./errors.js";
 import { openSpark, type SparkApplication } from "./launch-spark.js";
@@ -24,7 +24,7 @@ import { spark, sparkPaths } from "./spark-driver.js";
 import { pickJobQueueOptions, type SparkOptions } from "./spark-options.js";
 import { defaultWorkerSize, initialWorkerCount, sparkSettings } from "./spark-settings.js";
 
-export interface SparkParts extends ClusterParts {
+export interface SparkSetup extends ClusterSetup {
   readonly application: SparkApplication;
   readonly applicationId: string;
   /** The initial number of workers. */
@@ -32,7 +32,7 @@ export interface SparkParts extends ClusterParts {
 }
 
 /** @throws SparkStartError, JobOptionError, SchedulerStartError, InterfaceError, CredentialsError */
-export async function startSparkParts(sparkOptions: SparkOptions): Promise<SparkParts> {
+export async function startSparkParts(sparkOptions: SparkOptions): Promise<SparkSetup> {
   const options = withSchedulerSettings(pickJobQueueOptions(sparkOptions), "spark", loadConfig());
   const directory = createOwnedDirectory("spark", options);
   const logs = join(clustersFolder(), "..", "logs", directory.name);

@@ -110,7 +110,7 @@ describe.each(directions)("$columns.op", ({ columns, reader, plain, changes }) =
   function received(written: readonly object[]): string {
     const messages: object[] = [];
     for (const map of sent(written)) {
-      if (map.get("op") === columns.op) columns.unfold(map, messages);
+      if (map.get("op") === columns.op) columns.unpack(map, messages);
       else messages.push(reader.read(map));
     }
     return Buffer.concat(encodeMessage(messages)).toString("latin1");
@@ -118,7 +118,7 @@ describe.each(directions)("$columns.op", ({ columns, reader, plain, changes }) =
   const row = (length: number) => Array.from({ length }, (_, n) => plain(n));
 
   it("combines consecutive similar messages into one frame", () => {
-    const folded = columns.fold(row(1_000));
+    const folded = columns.pack(row(1_000));
     expect(folded).toMatchObject([{ op: columns.op }]);
     expect(encodeMessage(folded)).toHaveLength(1);
   });
@@ -128,7 +128,7 @@ describe.each(directions)("$columns.op", ({ columns, reader, plain, changes }) =
     const rows = fc.array(fc.oneof(fc.constant({}), unusual), { maxLength: 20 });
     const isSame = fc.property(rows, (all) => {
       const messages = all.map((change, n) => ({ ...plain(n), ...change }));
-      expect(received(columns.fold(messages))).toBe(received(messages));
+      expect(received(columns.pack(messages))).toBe(received(messages));
     });
     fc.assert(isSame, { numRuns: 500 });
   });
@@ -140,15 +140,15 @@ describe.each(directions)("$columns.op", ({ columns, reader, plain, changes }) =
     [{ lengths: [-1, 2, 2] }, "lengths[0]"],
     [{ values: "abc" }, "Expected bytes"],
   ])("is rejected entirely with %j", (change, why) => {
-    const [map] = sent([{ ...columns.fold(row(3))[0], ...change }]);
+    const [map] = sent([{ ...columns.pack(row(3))[0], ...change }]);
     const messages: object[] = [];
-    expect(() => columns.unfold(map!, messages)).toThrow(why);
+    expect(() => columns.unpack(map!, messages)).toThrow(why);
     expect(messages).toEqual([]);
   });
 
   it("expands to a limited number of messages", () => {
-    const [map] = sent(columns.fold(row(3)));
+    const [map] = sent(columns.pack(row(3)));
     const many = new Array(expandedMessagesMax - 2);
-    expect(() => columns.unfold(map!, many)).toThrow("expandedMessagesMax");
+    expect(() => columns.unpack(map!, many)).toThrow("expandedMessagesMax");
   });
 });

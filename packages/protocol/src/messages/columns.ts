@@ -44,21 +44,21 @@ type WithOp<Message, Op> = Extract<Message, { op: Op }>;
  *
  * @example
  * ```ts
- * stream.send(keysInMemory.fold(messages));
+ * stream.send(keysInMemory.pack(messages));
  * // At the other end:
- * if (map.get("op") === keysInMemory.op) keysInMemory.unfold(map, messages);
+ * if (map.get("op") === keysInMemory.op) keysInMemory.unpack(map, messages);
  * ```
  */
 export interface Columns<Message> {
   readonly op: string;
   /** Combines consecutive similar messages into columnar messages, preserving order. */
-  fold(messages: readonly { readonly op: string }[]): object[];
+  pack(messages: readonly { readonly op: string }[]): object[];
   /**
    * Expands a columnar message, and appends the individual messages to `into`.
    *
    * @throws WireFormatError or LimitError, before anything is appended
    */
-  unfold(map: WireMap, into: Message[]): void;
+  unpack(map: WireMap, into: Message[]): void;
 }
 
 interface Layout<Message extends { op: string }, Folded extends Table> {
@@ -98,7 +98,7 @@ function createColumnCodec<
   }
   return {
     op: layout.op,
-    fold(messages) {
+    pack(messages) {
       const folded: object[] = [];
       for (let at = 0; at < messages.length; ) {
         const end = foldRun(messages, at, folded);
@@ -107,7 +107,7 @@ function createColumnCodec<
       }
       return folded;
     },
-    unfold(map, into) {
+    unpack(map, into) {
       const table = checkTable(messagesInColumns.read(map) as Folded);
       const { lengths, values } = table;
       const totalCount = into.length + lengths.length;

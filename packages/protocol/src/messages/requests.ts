@@ -30,10 +30,7 @@ import {
 } from "./schema.js";
 import { workerStatus } from "./streams.js";
 
-/**
- * The version of acme's protocol extensions, which peers send when they register. Increment it whenever an
- * older peer would misunderstand a newer one.
- */
+/** Marks a peer as acme's in its handshake and registration. Whether two peers fit is up to `release`. */
 export const acmeProtocol = 1;
 
 /** The oldest Dask release whose clients and workers are accepted, as year and month. */
@@ -71,8 +68,6 @@ const schedulerRequests = {
     client: name,
     versions: optional(anything),
     acme: optional(integer),
-    /** acme only: true if the client accepts columnar messages. */
-    columns: optional(bool),
   },
   "register-worker": {
     address: name,
@@ -94,12 +89,8 @@ const schedulerRequests = {
     /** acme only: the stored results and running tasks of a reconnecting worker. */
     held: optional(mapOf(key, byteCount)),
     running: optional(mapOf(key, count)),
-    /** acme only: a running task can be reassigned under its run id without a prior `free-keys`. */
-    resumes: optional(bool),
     /** acme only: the worker count of the previous scheduler, or 0 on first registration. */
     workers: optional(count),
-    /** acme only: true if the worker accepts columnar messages, and then sends them too. */
-    columns: optional(bool),
   },
   register_nanny: { address: name },
   heartbeat_worker: {

@@ -1,4 +1,4 @@
-// Builds the requests that ask Python to unfold (materialize) a pickled Dask graph: frames for the helper
+// Builds the requests that ask Python to materialize a pickled Dask graph: frames for the helper
 // process, or a `run` request for a Dask worker.
 import { encodeMessage, Pickled, Serialized, smallFrameBytes, type WireKey } from "@acme/protocol";
 import { type PickleNode, PyBuffer, PyObject } from "../pickle/nodes.js";
@@ -7,7 +7,7 @@ import { splitPieces } from "../processes/python-child.js";
 import { hideFromLog, programFunction, type RunFields, runRequest } from "../python-programs.js";
 
 /** The fields of a Python client's `update-graph` that determine its tasks. */
-export interface FoldedGraph {
+export interface PickledGraph {
   readonly expr_ser?: Serialized | Pickled | undefined;
   readonly keys: readonly WireKey[];
   readonly internal_priority?: ReadonlyMap<WireKey, number> | undefined;
@@ -15,7 +15,7 @@ export interface FoldedGraph {
 }
 
 /**
- * A request that starts unfolding (`frames`) or continues (`token`). For several graphs, `counts` has the
+ * A request that starts materializing (`frames`) or continues (`token`). For several graphs, `counts` has the
  * number of frames of each.
  */
 export type MaterializeRequest =
@@ -29,25 +29,25 @@ export type MaterializeRequest =
  *   Python receives only their sizes, and replies with the ranges that each task uses
  */
 export function materializeRequest(
-  graph: FoldedGraph,
+  graph: PickledGraph,
   includesBuffers: boolean,
 ): MaterializeRequest {
   return { frames: encodeGraph(graph, includesBuffers) };
 }
 
 /**
- * Starts unfolding several graphs with one request.
+ * Starts materializing several graphs with one request.
  *
  * @param includesBuffers - as for {@link materializeRequest}
  * @returns the first answer for each graph that Python processed, in order
  * @example
  * ```ts
  * const helper = new PythonHelper("python3");
- * const begin = (graphs: FoldedGraph[]) => firstAnswers(graphs, false, (one) => helper.ask(one));
+ * const begin = (graphs: PickledGraph[]) => firstAnswers(graphs, false, (one) => helper.ask(one));
  * ```
  */
 export async function firstAnswers(
-  graphs: readonly FoldedGraph[],
+  graphs: readonly PickledGraph[],
   includesBuffers: boolean,
   ask: (request: MaterializeRequest) => Promise<Uint8Array>,
 ): Promise<Uint8Array[]> {
@@ -58,7 +58,7 @@ export async function firstAnswers(
   return splitPieces(await ask({ frames, counts: framesPerGraph.map(({ length }) => length) }));
 }
 
-function encodeGraph(graph: FoldedGraph, includesBuffers: boolean): Uint8Array[] {
+function encodeGraph(graph: PickledGraph, includesBuffers: boolean): Uint8Array[] {
   const { expr_ser, keys, internal_priority, annotations } = graph;
   const missing = includesBuffers ? new Map<number, number>() : largeBufferSizes(expr_ser);
   return encodeMessage({
@@ -71,7 +71,7 @@ function encodeGraph(graph: FoldedGraph, includesBuffers: boolean): Uint8Array[]
 }
 
 /** Returns the sizes of a pickled graph's large buffers, by frame index. */
-function largeBufferSizes(pickled: FoldedGraph["expr_ser"]): Map<number, number> {
+function largeBufferSizes(pickled: PickledGraph["expr_ser"]): Map<number, number> {
   const sizes = new Map<number, number>();
   if (!(pickled instanceof Serialized) || pickled.header.get("serializer") !== "pickle")
     return sizes;
@@ -83,21 +83,21 @@ function largeBufferSizes(pickled: FoldedGraph["expr_ser"]): Map<number, number>
 }
 
 function omitBuffers(
-  pickled: FoldedGraph["expr_ser"],
+  pickled: PickledGraph["expr_ser"],
   missing: ReadonlyMap<number, number>,
-): FoldedGraph["expr_ser"] {
+): PickledGraph["expr_ser"] {
   if (pickled === undefined || missing.size === 0) return pickled;
   const frames = pickled.frames.map((frame, at) => (missing.has(at) ? new Uint8Array(0) : frame));
   return new Serialized(pickled.headerBytes, frames);
 }
 
 /** Wraps a request in a `run` message for an unmodified Dask worker. Large frames are not copied. */
-export function unfoldRequest(request: MaterializeRequest): RunFields<Pickled> {
+export function requestToWorker(request: MaterializeRequest): RunFields<Pickled> {
   const { bytes, buffers } = writePickle(buildTicket(request), { outOfBandBytes: smallFrameBytes });
   return runRequest("aside", "acme_unfold", Pickled.of(bytes, buffers));
 }
 
-/** As {@link unfoldRequest}, for programs that expect plain bytes: all frames are copied into them. */
+/** As {@link requestToWorker}, for programs that expect plain bytes: all frames are copied into them. */
 export const runFields = (request: MaterializeRequest): RunFields =>
   runRequest(
     "aside",
@@ -138,7 +138,7 @@ function bareOpcode(opcode: number): [number, number] {
 
 /**
  * Moves long strings and bytes out of a pickled graph into separate buffers, so that they need not be sent
- * to the process that unfolds it. Python writes long values between pickle frames, so finding them takes no
+ * to the process that materializes it. Python writes long values between pickle frames, so finding them takes no
  * full parse.
  *
  * @returns the graph for materialize.py, with each long value replaced by an `_acme_kept` call that names

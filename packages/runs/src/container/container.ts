@@ -17,7 +17,7 @@ import {
   type VirtualDatasetNode,
   virtualDataset,
 } from "@acme/hdf5";
-import { ArgumentError } from "@acme/protocol";
+import { ArgumentError, release } from "@acme/protocol";
 import { seed31Of, seedOf } from "@acme/runtime/values";
 import { taskIdAt } from "../core/match-calls.js";
 import { OutputExistsError } from "../errors.js";
@@ -28,7 +28,6 @@ import { raggedLengths } from "../files/stacked-arrays.js";
 import type { CallInputs } from "../inputs/call-layout.js";
 import { inputsGroup } from "../inputs/given-arguments.js";
 import { storageLimits } from "../limits.js";
-import { version } from "../records/provenance.js";
 import type { RunFile } from "../records/run-file.js";
 import { buildMembers, type ContainerContent, type WrittenResults } from "./container-results.js";
 import { type CollectedFields, collectFields } from "./field-collector.js";
@@ -411,7 +410,7 @@ export function ownAttributes(
     function: fn.name || "anonymous",
     n_inputs: BigInt(Number.isFinite(count) ? count : 0),
     started: new Date().toISOString(),
-    acme_version: version,
+    acme_version: release,
     node_version: process.versions.node,
     ...(resultDims === undefined ? {} : { result_dims: resultDims }),
     ...(units === undefined ? {} : { result_units: units }),

@@ -20,7 +20,7 @@ import { NoRunError } from "../errors.js";
 import { publishRecord } from "../files/frame-files.js";
 import { isFileName } from "../files/result-names.js";
 import { type CodeRecord, JudgedEdits } from "./code-records.js";
-import { readEarlierAcceptances, readFileEntries } from "./migration.js";
+import { readEarlierAcceptances, readFileEntries } from "./migrations/schemas.js";
 import { type Move, moveBetween } from "./project-move.js";
 import type { AcceptedChange } from "./provenance.js";
 import type { StoredRun } from "./run-file.js";

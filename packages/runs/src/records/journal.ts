@@ -29,7 +29,7 @@ import { RunFolderLostError } from "../errors.js";
 import type { WrittenResult } from "../files/result-files.js";
 import { isFileName } from "../files/result-names.js";
 import { recordLimits } from "../limits.js";
-import type { OutdatedEntry } from "./migration.js";
+import type { OutdatedEntry } from "./migrations/schemas.js";
 import type { Ownership } from "./run-owner.js";
 import { isNonNegativeInteger } from "./run-trust.js";
 import type { CallUsage } from "./usage-columns.js";

@@ -11,7 +11,7 @@ import { Observations } from "../core/observations.js";
 import type { ObservedLine, Output } from "../core/observed-lines.js";
 import { stampOf } from "../files/file-stamp.js";
 import { rerunLimits } from "../limits.js";
-import { convertLines, type EarlierLine, isEarlierLine } from "./earlier-observations.js";
+import { convertLines, type EarlierLine, isEarlierLine } from "./migrations/observations.js";
 import type { Move } from "./project-move.js";
 import type { Ownership } from "./run-owner.js";
 import type { RunPaths } from "./run-paths.js";

@@ -2,10 +2,10 @@
 // which versions and options. It has no effect on whether results are valid.
 
 import { execFile } from "node:child_process";
-import { createRequire } from "node:module";
 import { hostname, userInfo } from "node:os";
 import { dirname, join } from "node:path";
 import type { Attributes } from "@acme/hdf5";
+import { release } from "@acme/protocol";
 import { publicCommandLine } from "@acme/runtime";
 import { readTextNow, tryLstat } from "@acme/runtime/files";
 import { decodeValue } from "@acme/serialize";
@@ -13,10 +13,6 @@ import { publishRecord, readFrames } from "../files/frame-files.js";
 import { recordLimits } from "../limits.js";
 import type { RunFile, StoredRun } from "./run-file.js";
 import type { RunPaths } from "./run-paths.js";
-
-const require = createRequire(import.meta.url);
-
-export const { version } = require("@acme/runs/package.json") as { version: string };
 
 /** Where a session runs, known once its calls can be sent. */
 export interface SessionLocation {
@@ -46,7 +42,7 @@ export function sessionStart(command: readonly string[] = publicCommandLine()) {
     folder: process.cwd(),
     command: [...command],
     versions: {
-      acme: version,
+      acme: release,
       node: process.versions.node,
       platform: `${process.platform} ${process.arch}`,
     },

@@ -9,7 +9,8 @@ import { NoRunError } from "../errors.js";
 import { publishRecord, readFrames } from "../files/frame-files.js";
 import { isFileName } from "../files/result-names.js";
 import type { ResultLayout, StorageRules } from "../files/result-values.js";
-import { isReadableSchema, originalLocation } from "./migration.js";
+import { isReadableSchema, originalLocation } from "./migrations/schemas.js";
+import { sessionsIn } from "./provenance.js";
 import type { RunFile, StoredRun } from "./run-file.js";
 import { fileNameOf, runPaths, toHashedFileName, toPlainFileName } from "./run-paths.js";
 import { isNonNegativeInteger } from "./run-trust.js";
@@ -23,7 +24,7 @@ import { isNonNegativeInteger } from "./run-trust.js";
 export async function knownRun(run: RunFile, folder: string, isGuest: boolean): Promise<StoredRun> {
   const { name, output: kind, revision } = run;
   const paths = runPaths(folder, { name, kind, isGuest, revision });
-  const location = run.place ?? (await originalLocation(paths));
+  const location = run.place ?? originalLocation(paths, await sessionsIn(paths.provenance));
   let calls: CallList = { removed: [] };
   try {
     calls = (await decodeValue(readFrames(paths.calls), { onlyData: true })) as CallList;

@@ -19,7 +19,7 @@ import { checksum } from "../files/result-files.js";
 import { replacedLimits } from "../limits.js";
 import { isIntact } from "../packs/pack-reader.js";
 import type { DoneEntry } from "../records/journal.js";
-import { revisionOfOlderLines } from "../records/migration.js";
+import { revisionOfOlderLines } from "../records/migrations/schemas.js";
 import type { StoredRun } from "../records/run-file.js";
 import { forEachFile, type RunPaths } from "../records/run-paths.js";
 import { isNonNegativeInteger } from "../records/run-trust.js";

@@ -21,7 +21,7 @@ import { resultLimits, storageLimits } from "../limits.js";
 import type { PackRecord } from "../packs/pack-format.js";
 import { isIntact } from "../packs/pack-reader.js";
 import type { DoneEntry, FailedEntry } from "../records/journal.js";
-import { revisionOfOlderLines } from "../records/migration.js";
+import { revisionOfOlderLines } from "../records/migrations/schemas.js";
 import type { StoredRun } from "../records/run-file.js";
 import { forEachFile, stagingFolder } from "../records/run-paths.js";
 import { type CallEntries, JournalIndex } from "./journal-index.js";

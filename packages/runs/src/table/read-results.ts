@@ -7,7 +7,7 @@ import { objectFiles } from "../container/object-files.js";
 import { NoResultError } from "../errors.js";
 import { type ResultForm, restoredOutput } from "../files/result-form.js";
 import { folderOf, type RunTarget, type WhichRun } from "../records/find-run.js";
-import { lastEarlierRevision } from "../records/migration.js";
+import { lastEarlierRevision } from "../records/migrations/schemas.js";
 import { RunState, type StoredResult } from "../state/run-state.js";
 import { logReader } from "./call-logs.js";
 import { openTable } from "./open-table.js";

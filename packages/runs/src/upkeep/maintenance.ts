@@ -18,7 +18,7 @@ import { isPackOf } from "../packs/pack-format.js";
 import { runSeedOf } from "../records/call-seed.js";
 import { reopenRun } from "../records/find-run.js";
 import { Journal } from "../records/journal.js";
-import { lacksFields } from "../records/migration.js";
+import { lacksFields } from "../records/migrations/schemas.js";
 import {
   gitAttributes,
   revisionAttributes,

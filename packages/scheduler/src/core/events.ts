@@ -6,11 +6,11 @@ import type {
   ClientId,
   ClientToScheduler,
   ExtensionRequest,
+  MaterializedGraph,
   PlacedShuffle,
   ProgressRequest,
   SchedulerRequest,
   TaskKey,
-  UnfoldedGraph,
   UnplacedShuffle,
   WorkerAddress,
   WorkerToScheduler,
@@ -135,14 +135,14 @@ type StateRequest = Extract<
 
 export type UpdateGraph = Extract<ClientToScheduler, { op: "update-graph" }> & {
   /** The materialized Dask graph, if it was decoded on arrival or batched with an earlier graph. */
-  unfolded?: Materialized | undefined;
+  materialized?: Materialized | undefined;
   /** True if the graph was in a batch that failed, and may have been the cause. */
   isSuspicious?: boolean;
   /** The error to report for the graph's keys, if the message is malformed or exceeds a limit. */
   refused?: string;
 };
 
-export type Materialized = UnfoldedGraph | MaterializeFailure;
+export type Materialized = MaterializedGraph | MaterializeFailure;
 
 export type Annotations = ReadonlyMap<string, unknown>;
 

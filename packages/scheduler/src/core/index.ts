@@ -18,7 +18,8 @@ export type {
   WatchRequest,
   WorkerRegistration,
 } from "./events.js";
-export { newState, type SchedulerState } from "./features/table.js";
+export type { SchedulerState } from "./features/scheduler-state.js";
+export { newState } from "./features/table.js";
 export { coreLimits, type PythonSettings, type SchedulerOptions } from "./limits.js";
 export {
   allowedDelayMs,

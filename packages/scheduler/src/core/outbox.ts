@@ -101,10 +101,10 @@ export interface PythonRequestOrder {
   readonly withBuffers: boolean;
 }
 
-/** The work to do: materialize ("unfold") a client's graph, or plan a shuffle's layout. */
+/** The work to do: materialize a client's graph, or plan a shuffle's layout. */
 export type PythonWork =
   | {
-      readonly type: "unfold";
+      readonly type: "materialize";
       readonly client: ClientId;
       readonly message: UpdateGraph;
       /** Small graphs queued after `message`, which may be materialized in the same request. */

@@ -12,15 +12,16 @@ import {
 import type { Failures } from "@acme/protocol/dashboard";
 import { addTo } from "@acme/runtime/values";
 import { itemsOf } from "./engine/collections.js";
-import { stateCode, type Task, type TaskStateName, type WorkerState } from "./engine/model.js";
+import type { Task, WorkerState } from "./engine/model.js";
 import { Slab } from "./engine/run-specs.js";
 import { lastTransitionMs, type Notice, storyEntries } from "./engine/state.js";
+import { stateCode, type TaskStateName } from "./engine/task-flags.js";
 import { isRunning, resolveWorkers } from "./engine/valid-workers.js";
 import { holderAddresses } from "./features/observe/explain.js";
 import { isUserTask } from "./features/observe/outcomes.js";
 import { queryRuns, type StreamQuery } from "./features/observe/run-records.js";
 import { lazyKeyList } from "./features/observe/status.js";
-import type { SchedulerState } from "./features/table.js";
+import type { SchedulerState } from "./features/scheduler-state.js";
 import { coreLimits } from "./limits.js";
 
 /** Checks whether clients hold leases that a successor scheduler must respect. */

@@ -5,20 +5,20 @@
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { extname, join } from "node:path";
-import { Serialized, type UnfoldedGraph, type UploadedFile } from "@acme/protocol";
+import { type MaterializedGraph, Serialized, type UploadedFile } from "@acme/protocol";
 import {
   firstAnswers,
   layoutFields,
+  MaterializedReader,
   type MaterializeRequest,
+  type PythonGraphFailure,
   PythonHelper,
   pythonException,
-  quickUnfold,
+  quickMaterialize,
   readLayout,
+  requestToWorker,
   standardWorkerPlugins,
   thinGraph,
-  UnfoldedReader,
-  type UnfoldFailure,
-  unfoldRequest,
 } from "@acme/python";
 import { cleanUpSync } from "@acme/runtime/files";
 import type { PlanShuffle } from "../core/index.js";
@@ -31,7 +31,7 @@ import type {
 import { materializeLimits } from "./limits.js";
 import { readRunResult, SchedulerFunctions } from "./scheduler-functions.js";
 
-type Outcome = UnfoldedGraph | UnfoldFailure;
+type Outcome = MaterializedGraph | PythonGraphFailure;
 type SendRequest = (request: MaterializeRequest) => Promise<Uint8Array>;
 type Message = Parameters<PythonSide["quick"]>[0];
 
@@ -74,18 +74,18 @@ export class PythonGraphs implements PythonSide {
    * Materializes a single-task graph without Python, provided that Python has already imported all
    * functions and classes that it uses. Returns null otherwise.
    */
-  quick(message: Message): UnfoldedGraph | null {
+  quick(message: Message): MaterializedGraph | null {
     this.#resetIfWorkersReplaced();
     const { expr_ser: expression } = message;
     if (expression instanceof Serialized) message.expr_ser = thinGraph(expression);
-    const quickResult = quickUnfold(message);
+    const quickResult = quickMaterialize(message);
     if (quickResult === null) return null;
     if (this.#importedNames.hasAll(quickResult.names)) return quickResult.graph;
     this.#unverifiedNames.set(message, quickResult.names);
     return null;
   }
 
-  async unfold(
+  async materialize(
     { messages, at, isWhole }: MaterializeOrder,
     signal: AbortSignal,
   ): Promise<Outcome[]> {
@@ -153,14 +153,14 @@ export class PythonGraphs implements PythonSide {
     pythonRequest: MaterializeRequest,
     signal: AbortSignal,
   ): Promise<Uint8Array> {
-    const request = { ...unfoldRequest(pythonRequest) };
+    const request = { ...requestToWorker(pythonRequest) };
     const timeoutMs = materializeLimits.answerMs;
     return readRunResult(await this.#parts.pool.call(worker, request, { timeoutMs, signal }));
   }
 }
 
 async function readAllReplies(message: Message, firstAnswer: Uint8Array, ask: SendRequest) {
-  const reader = new UnfoldedReader(message.expr_ser?.frames);
+  const reader = new MaterializedReader(message.expr_ser?.frames);
   let parsed = reader.take(firstAnswer);
   while ("token" in parsed) parsed = reader.take(await ask(parsed));
   return parsed;

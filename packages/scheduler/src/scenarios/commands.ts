@@ -77,7 +77,6 @@ const connectionCommands: Record<string, Handler> = {
         server_id: options.get("server") ?? `${name}-process`,
         ...(options.has("held") ? { held: pairs(options.get("held")) ?? new Map() } : {}),
         ...(options.has("running") ? { running: pairs(options.get("running")) ?? new Map() } : {}),
-        resumes: true,
       },
     });
   },
@@ -205,13 +204,13 @@ const fromClients: Record<string, Handler> = {
       return;
     }
     world.fromClient(name, { op: "update-graph", keys, actors: actorsOf(command) ?? [] });
-    if (command.options.get("unfold") === "later") return;
+    if (command.options.get("materialize") === "later") return;
     // Predict the id of the scheduler's request to Python, which is only assigned during this step.
     const others = world.events.filter(({ type }) => type === "materialized").length;
     const pythonRequestId = world.state.pythonRequests.next + others + 1;
     world.events.push({ type: "materialized", pythonRequestId, graph: pythonGraph(command) });
   },
-  unfold(world, command) {
+  materialize(world, command) {
     const pythonRequestId = Number(word(command, 0));
     const error = command.options.get("error");
     const graph = error === undefined ? pythonGraph(command) : { error };

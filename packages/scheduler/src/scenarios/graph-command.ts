@@ -7,10 +7,10 @@
 // - `buffer=50`: sets the size of an array argument.
 import {
   type ConstraintSpec,
+  type MaterializedGraph,
   type NativeGraph,
   Serialized,
   type TaskKey,
-  type UnfoldedGraph,
 } from "@acme/protocol";
 import type { Command } from "./script.js";
 
@@ -116,7 +116,7 @@ function slab(count: number, itemBytes: number): Uint8Array[] {
   return [words(offsets), new Uint8Array(count * itemBytes)];
 }
 
-export function pythonGraph(command: Command): UnfoldedGraph {
+export function pythonGraph(command: Command): MaterializedGraph {
   const { keys, external, dependencies, buffers: arrays } = nativeGraph(command);
   const [offsets, indices] = (dependencies?.frames ?? []).map((one) => new Uint32Array(one.buffer));
   const { workers, resources, allow_other_workers } = constraintOf(command);

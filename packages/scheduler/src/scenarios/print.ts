@@ -27,7 +27,7 @@ export function printOutbox(out: Outbox, names: ReadonlyMap<number, string>): st
   }
   for (const { pythonRequestId, at, task } of out.pythonRequests) {
     const location = `request ${pythonRequestId} at ${shorten(at ?? "helper")}`;
-    if (task.type === "unfold") lines.push(`${location}: unfold for ${task.client}`);
+    if (task.type === "materialize") lines.push(`${location}: materialize for ${task.client}`);
     else {
       const { planId, workers, aligned } = task.plan;
       const among = workers.map(shorten).join(" ");

@@ -3,7 +3,7 @@
 // such a change only if each difference is understood.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { stateNames } from "../core/engine/model.js";
+import { stateNames } from "../core/engine/task-flags.js";
 import { transitionIndex } from "../core/engine/task-states.js";
 import { transitionTable } from "../core/index.js";
 import { play } from "./run.js";

@@ -23,9 +23,6 @@ export function httpPages(shell: ShellContext): ReadonlyMap<string, Page> {
     ["/status", staticPage("index.html", "text/html")],
     ["/dashboard.css", style],
     ["/dashboard.js", script],
-    // Former paths, kept for compatibility.
-    ["/status.css", style],
-    ["/status.js", script],
     ["/status.json", cachedJsonPage(() => currentStatus(shell))],
     ["/workers.json", cachedJsonPage(() => view.allWorkers(state))],
     [

@@ -41,7 +41,7 @@ export type Peer = (
   | { kind: "worker"; address: string; memoryBytes: number }
   | { kind: "client"; isPython: boolean }
 ) & {
-  /** True if the peer accepts columnar messages. Dask and older acme releases do not. */
+  /** True if the peer accepts columnar messages. Dask's peers do not. */
   readsColumns?: boolean | undefined;
 };
 
@@ -106,7 +106,7 @@ export class Links {
     } else {
       const delayMs = allowedDelayMs(messages);
       const columns = openLink.peer.kind === "worker" ? computeTasks : keysInMemory;
-      const outgoing = openLink.peer.readsColumns ? columns.fold(messages) : messages;
+      const outgoing = openLink.peer.readsColumns ? columns.pack(messages) : messages;
       if (delayMs > 0) openLink.stream.pushLate(outgoing, delayMs);
       else openLink.stream.send(outgoing);
     }
@@ -172,7 +172,7 @@ export class Links {
     const messages: M[] = [];
     for (const map of batch) {
       if (columns !== undefined && map.get("op") === columns.op) {
-        columns.unfold(map, messages);
+        columns.unpack(map, messages);
         continue;
       }
       const message = this.#readOne(reader, map, link);

@@ -50,9 +50,9 @@ export class PythonRequests {
     if (python === undefined)
       return failureEvent(pythonRequestId, "this scheduler was started without Python");
     try {
-      if (task.type === "unfold") {
+      if (task.type === "materialize") {
         const messages = [task.message, ...task.batched];
-        const [graph, ...batched] = await python.unfold(
+        const [graph, ...batched] = await python.materialize(
           { messages, at, isWhole: withBuffers },
           signal,
         );

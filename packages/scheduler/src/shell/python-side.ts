@@ -3,12 +3,12 @@
 
 import type { RpcPool, RpcReply } from "@acme/comm";
 import type {
+  MaterializedGraph,
   PayloadHeader,
   PlacedShuffle,
   ProgressRequest,
   Serialized,
   SpreadPlugin,
-  UnfoldedGraph,
   UploadedFile,
   WorkerAddress,
 } from "@acme/protocol";
@@ -75,12 +75,12 @@ export interface PythonSide {
    * Materializes a simple graph locally, or returns null if that needs Python. As a side effect, long
    * strings in the message are moved into separate buffers.
    */
-  quick(message: UpdateGraph): UnfoldedGraph | null;
+  quick(message: UpdateGraph): MaterializedGraph | null;
   /** Returns results for as many graphs as Python completed. Empty if the first needs its large buffers. */
-  unfold(
+  materialize(
     order: MaterializeOrder,
     signal: AbortSignal,
-  ): Promise<(UnfoldedGraph | MaterializeFailure)[]>;
+  ): Promise<(MaterializedGraph | MaterializeFailure)[]>;
   layOut(
     plan: PlanShuffle,
     at: WorkerAddress,

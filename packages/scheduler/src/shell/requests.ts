@@ -303,7 +303,7 @@ function registerWorker(
     kind: "worker",
     address: registration.address,
     memoryBytes: registration.memory_limit || shellLimits.unlimitedWorkerQueueBytes,
-    readsColumns: registration.columns,
+    readsColumns: registration.extra.has("acme"),
   });
   shell.post({ type: "worker-registered", requestId, link, registration });
   return null;
@@ -311,13 +311,13 @@ function registerWorker(
 
 function registerClient(
   shell: ShellContext,
-  { client, acme, versions, columns }: Request<"register-client">,
+  { client, acme, versions }: Request<"register-client">,
   context: RpcContext,
 ): RpcReply {
   const link = shell.links.next();
   const requestId = openAfterReply(shell, link, context, {
     kind: "client",
-    readsColumns: columns,
+    readsColumns: acme !== undefined,
     isPython: (acme ?? 0) === 0,
   });
   shell.post({

@@ -74,8 +74,6 @@ export interface SchedulerServerOptions {
    * is used while no Python worker is connected. Null disables the helper.
    */
   python?: string | null | undefined;
-  /** @deprecated Has no effect. */
-  warmsUp?: boolean | undefined;
 }
 
 /** Injected dependencies. Unlike the options, they are not plain data and cannot be sent to a thread. */
@@ -225,8 +223,8 @@ class RunningScheduler implements SchedulerServer {
       post,
       onLog: this.#onLog,
       onGraph: (message) => {
-        const unfolded = message.graph === undefined ? this.#python?.quick(message) : null;
-        if (unfolded != null) message.unfolded = unfolded;
+        const materialized = message.graph === undefined ? this.#python?.quick(message) : null;
+        if (materialized != null) message.materialized = materialized;
       },
       pickleException: (fields) => this.#python?.exception(fields),
       onPeerGone: (address) => this.#pool.forget(address),

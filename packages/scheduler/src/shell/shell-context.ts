@@ -1,10 +1,15 @@
 // The context that request handlers receive, which exposes the scheduler's components without depending on
 // the server class. Also has shared helpers, such as for passing a request to the scheduler's state machine
 // (the "core").
-import { createRequire } from "node:module";
+
 import type { ParkedReplies, RpcContext, RpcPool, RpcReply, TurnLoop } from "@acme/comm";
 import { parseDurationMs } from "@acme/config/units";
-import { type PayloadHeader, type SchedulerRequest, withdrawableOps } from "@acme/protocol";
+import {
+  type PayloadHeader,
+  release,
+  type SchedulerRequest,
+  withdrawableOps,
+} from "@acme/protocol";
 import type { CoreRequest, SchedulerEvent, SchedulerState, view } from "../core/index.js";
 import type { ScatterBuffer } from "./gather.js";
 import type { Links } from "./links.js";
@@ -41,13 +46,8 @@ export interface ShellContext {
   readonly pickleException: (fields: PayloadHeader) => Uint8Array | undefined;
 }
 
-const require = createRequire(import.meta.url);
-
-/** Version of this package. */
-export const packageVersion: string = require("@acme/scheduler/package.json").version;
-
 /** Returns this scheduler's versions, for comparison with its peers. */
-export const ownVersions = () => ({ node: process.versions.node, acme: packageVersion });
+export const ownVersions = () => ({ node: process.versions.node, acme: release });
 
 /**
  * Returns the scheduler's versions in Dask's format, and the current time. Workers are queried separately.
@@ -56,7 +56,7 @@ export const ownVersions = () => ({ node: process.versions.node, acme: packageVe
  */
 export function schedulerVersions(python: ReadonlyMap<string, unknown> | null) {
   const host = { node: process.versions.node, OS: process.platform, machine: process.arch };
-  return { host, packages: python ?? { acme: packageVersion }, time: Date.now() / 1000 };
+  return { host, packages: python ?? { acme: release }, time: Date.now() / 1000 };
 }
 
 /** Durations as dask's requests carry them: seconds as a number, or text such as "30 s". */

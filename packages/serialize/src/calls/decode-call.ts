@@ -200,6 +200,3 @@ async function registerSentClasses(sentClasses: SentClasses): Promise<void> {
     }
   }
 }
-
-/** @deprecated Does nothing. */
-export async function getReadyToCall(): Promise<void> {}

@@ -2,7 +2,8 @@
 // that identifies it. write-functions.ts writes the entries for the functions.
 import { isAcmeError } from "@acme/protocol";
 import { totalBytes } from "@acme/runtime/values";
-import { codeLocationKey, functionName } from "../inspect/inspector.js";
+import { functionName } from "../inspect/inspector.js";
+import { codeLocationKey } from "../inspect/v8-natives.js";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
@@ -291,6 +292,3 @@ function typeName(value: unknown): string {
   const name: unknown = (value as { constructor?: { name?: unknown } }).constructor?.name;
   return typeof name === "string" && name !== "" ? name : "object";
 }
-
-/** @deprecated Does nothing: the inspector is opened when the first function is packed. */
-export async function getReadyToPack(): Promise<void> {}

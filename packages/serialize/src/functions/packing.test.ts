@@ -16,7 +16,7 @@ import {
   registerClass,
   task,
 } from "../index.js";
-import { codeLocationKey } from "../inspect/inspector.js";
+import { codeLocationKey } from "../inspect/v8-natives.js";
 import { resolveSpecifier } from "../modules/specifiers.js";
 import { Importable } from "./fixtures/importable.mjs";
 import { freeVariables } from "./free-variables.js";

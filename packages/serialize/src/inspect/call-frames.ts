@@ -4,17 +4,14 @@ import { readFileSync } from "node:fs";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { filePath, scriptUrl } from "../modules/specifiers.js";
+import { type FunctionScope, type LoadedScript, resolveHandle, sourceMapUrl } from "./inspector.js";
 import {
   enableDebugger,
-  type FunctionScope,
-  type LoadedScript,
   listScripts,
   onceEvent,
   type RemoteObject,
-  resolveHandle,
   sendCommand,
-  sourceMapUrl,
-} from "./inspector.js";
+} from "./inspector-session.js";
 
 /** A function that is running, or that awaits one which is. */
 export interface CallFrame {

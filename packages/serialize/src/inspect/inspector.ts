@@ -1,14 +1,16 @@
-// Uses V8's inspector to examine functions of this process: their location, script, captured variables and
-// bound values. The debugger is enabled only briefly.
-import type inspector from "node:inspector";
-import type v8 from "node:v8";
 import { runInThisContext } from "node:vm";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
-import { builtinModule } from "../modules/native-import.js";
-import { FunctionShipError } from "../ship-error.js";
-import { isNativeText } from "./builtins.js";
+import {
+  enableDebugger,
+  type ParsedScript,
+  type RemoteObject,
+  reportedScripts,
+  sendCommand,
+  session,
+} from "./inspector-session.js";
 import { type AnyNode, childrenOf, type FunctionNode, type ScriptText } from "./syntax.js";
+import { scriptText } from "./v8-natives.js";
 
 /** One scope in a function's scope chain. `variables` holds the actual values, not copies. */
 export interface FunctionScope {
@@ -277,204 +279,6 @@ const dummyArgument: unknown = new Proxy(() => {}, {
       : dummyArgument;
   },
 });
-
-/** A script reported by V8. */
-interface ParsedScript {
-  readonly scriptId: string;
-  readonly url: string;
-  readonly isModule?: boolean;
-  readonly sourceMapURL?: string;
-}
-
-/** The inspector's handle for a value. */
-export interface RemoteObject {
-  readonly objectId?: string;
-  readonly value?: unknown;
-  readonly description?: string;
-  readonly unserializableValue?: string;
-}
-
-/** The scripts reported while the debugger was last enabled, by id. */
-const reportedScripts = new Map<string, ParsedScript>();
-let session: inspector.Session | undefined;
-let isDebugging = false;
-let disableTimer: NodeJS.Timeout | undefined;
-
-/**
- * Sends an inspector command and returns the result. A same-thread session responds synchronously.
- *
- * @throws V8's error, or FunctionShipError if there is no inspector
- */
-export function sendCommand<T>(method: string, parameters: object): T {
-  session ??= connect();
-  let failure: Error | null = null;
-  let response: object | undefined;
-  const sender = session as unknown as {
-    post(m: string, p: object, done: (error: Error | null, result?: object) => void): void;
-  };
-  sender.post(method, parameters, (error, result) => {
-    failure = error;
-    response = result;
-  });
-  if (failure !== null) throw failure;
-  return response as T;
-}
-
-/**
- * Enables the debugger, which takes tens of milliseconds. It is disabled again after the current
- * synchronous code, because it makes every await several times slower.
- *
- * @param debuggerIdleMs - how much longer to keep it enabled, for callers that may need it again soon
- */
-export function enableDebugger(debuggerIdleMs = 0): void {
-  const wasDebugging = isDebugging;
-  if (!wasDebugging) {
-    // Enabling the debugger reports all live scripts again.
-    reportedScripts.clear();
-    sendCommand("Debugger.enable", {});
-  }
-  isDebugging = true;
-  if (debuggerIdleMs > 0) {
-    clearTimeout(disableTimer);
-    disableTimer = setTimeout(stopDebugging, debuggerIdleMs).unref();
-  } else if (!wasDebugging) {
-    queueMicrotask(() => {
-      if (disableTimer === undefined) stopDebugging();
-    });
-  }
-}
-
-export function listScripts(): ParsedScript[] {
-  enableDebugger();
-  return [...reportedScripts.values()];
-}
-
-/** Listens for the next event of this name. The session must be open. */
-export function onceEvent<T>(name: string, listener: (parameters: T) => void): void {
-  session?.once(name, ({ params }: { params: T }) => listener(params));
-}
-
-function stopDebugging(): void {
-  disableTimer = undefined;
-  isDebugging = false;
-  sendCommand("Debugger.disable", {});
-}
-
-function connect(): inspector.Session {
-  let newSession: inspector.Session;
-  try {
-    // Loaded lazily, so that runtimes without the inspector can still decode functions and values.
-    const { Session } = builtinModule("node:inspector") as typeof inspector;
-    newSession = new Session();
-    newSession.connect();
-    // Bun has the module, but evaluates nothing, and answers only later.
-    let isAnswered = false;
-    newSession.post("Runtime.evaluate", { expression: "0" }, (error) => {
-      isAnswered = error === null;
-    });
-    if (!isAnswered) throw new Error("the inspector cannot evaluate expressions synchronously");
-  } catch (cause) {
-    throw new FunctionShipError("NO_INSPECTOR", {
-      what: "functions cannot be examined here: this runtime has no working node:inspector",
-      hint:
-        "name the function instead: importFunction(new URL('./tasks.js', import.meta.url), " +
-        "'name'); in Bun and under --permission that is the only way",
-      cause,
-    });
-  }
-  const emitter = newSession as unknown as {
-    on(event: string, listener: (message: { params: ParsedScript }) => void): void;
-  };
-  emitter.on("Debugger.scriptParsed", ({ params }) => reportedScripts.set(params.scriptId, params));
-  return newSession;
-}
-
-/**
- * V8 intrinsics that locate a function. Comparing source text is not enough, because the same text
- * elsewhere has different surrounding variables and a different location in stack traces.
- */
-interface Natives {
-  locationKey(fn: object): string;
-  source(fn: object): unknown;
-}
-
-let natives: Natives | undefined;
-/** Whether the intrinsics are unavailable, because they are forbidden or the engine is not V8. */
-let areNativesUnavailable = false;
-
-/**
- * Returns a key for a function's script and position, shared only by closures created at the same place.
- * This takes 0.1 µs, compared with 0.1 ms through the inspector.
- *
- * @param fn - must not be a class
- * @returns undefined for native, bound and proxied functions, or if the intrinsics are unavailable
- */
-export function codeLocationKey(fn: object): string | undefined {
-  return queryV8(fn, (v8) => v8.locationKey(fn));
-}
-
-/**
- * Returns the source of a function's script, without making the inspector list all scripts.
- *
- * @returns undefined in the same cases as {@link codeLocationKey}
- */
-function scriptText(fn: object): string | undefined {
-  const text = queryV8(fn, (v8) => v8.source(fn));
-  return typeof text === "string" ? text : undefined;
-}
-
-function queryV8<T>(fn: object, query: (v8: Natives) => T): T | undefined {
-  // V8 aborts the process if these intrinsics receive a function that has no script.
-  if (isNativeText(Function.prototype.toString.call(fn))) return undefined;
-  if (areNativesUnavailable) return undefined;
-  natives ??= compileNatives();
-  try {
-    return natives && query(natives);
-  } catch {
-    // V8 discards unused bytecode, and cannot recompile it without the natives syntax flag.
-    natives = compileNatives();
-    return natives && query(natives);
-  }
-}
-
-function compileNatives(): Natives | undefined {
-  try {
-    const compiled = withNativesSyntax(() => {
-      const location =
-        "return %FunctionGetScriptId(fn) + ':' + %FunctionGetScriptSourcePosition(fn)";
-      const intrinsics = {
-        locationKey: new Function("fn", location),
-        source: new Function("fn", "return %FunctionGetScriptSource(fn)"),
-      } as unknown as Natives;
-      // Call both now, because V8 compiles lazily, and check them against a known function.
-      const hasSource = String(intrinsics.source(compileNatives)).includes("compileNatives");
-      return hasSource && /^\d+:\d+$/.test(intrinsics.locationKey(compileNatives))
-        ? intrinsics
-        : undefined;
-    });
-    if (compiled !== undefined) return compiled;
-  } catch {
-    // The engine is not V8, or generating code from strings is forbidden.
-  }
-  areNativesUnavailable = true;
-  return undefined;
-}
-
-/** Runs `compile` with natives syntax. Flags cannot be queried, so the flag is toggled only if a first try fails. */
-function withNativesSyntax<T>(compile: () => T): T {
-  try {
-    return compile();
-  } catch (error) {
-    if ((error as Error).name !== "SyntaxError") throw error;
-  }
-  const { setFlagsFromString } = builtinModule("node:v8") as typeof v8;
-  setFlagsFromString("--allow-natives-syntax");
-  try {
-    return compile();
-  } finally {
-    setFlagsFromString("--no-allow-natives-syntax");
-  }
-}
 
 const sourceMapPrefix = "//# sourceMappingURL=";
 

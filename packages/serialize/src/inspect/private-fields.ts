@@ -1,6 +1,7 @@
 // Reads the private fields of an object or class, which only the inspector shows.
 import { runInThisContext } from "node:vm";
-import { type RemoteObject, resolveHandle, sendCommand } from "./inspector.js";
+import { resolveHandle } from "./inspector.js";
+import { type RemoteObject, sendCommand } from "./inspector-session.js";
 
 const slotName = "acme.serialize.holder";
 const objectGroup = "acme.serialize.private";

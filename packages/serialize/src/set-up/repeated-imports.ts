@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { importRecord, moduleCall } from "../functions/imports.js";
-import { listScripts } from "../inspect/inspector.js";
+import { listScripts } from "../inspect/inspector-session.js";
 import { type AnyNode, findBinding } from "../inspect/syntax.js";
 import { parseWithoutTypes } from "../inspect/untyped-syntax.js";
 import { filePath, resolveSpecifier, scriptUrl } from "../modules/specifiers.js";

@@ -12,8 +12,6 @@ export interface RegistrationView {
   held: Map<WireKey, number>;
   /** The run id of each running task. */
   running: Map<WireKey, number>;
-  /** Declares that the scheduler may reassign a running task under its existing run id. */
-  resumes: true;
   /** The number of workers at the previous scheduler. */
   workers: number;
 }
@@ -28,7 +26,7 @@ export function registration(state: WorkerState): RegistrationView {
       running.set(task.wire, task.runId);
     }
   }
-  return { held, running, resumes: true, workers: state.clusterWorkers };
+  return { held, running, workers: state.clusterWorkers };
 }
 
 /** Keys held, in memory or on disk. */

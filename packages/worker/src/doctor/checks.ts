@@ -9,13 +9,12 @@ import { createRequire } from "node:module";
 import { isIP } from "node:net";
 import { availableParallelism, hostname, networkInterfaces } from "node:os";
 import { addressTowards, connect, parseAddress, RpcPool, type Security } from "@acme/comm";
-import { isAcmeError } from "@acme/protocol";
+import { isAcmeError, release } from "@acme/protocol";
 import { machineMemoryBytes } from "@acme/runtime";
 import { pluralize } from "@acme/runtime/text";
 import { orElse } from "@acme/runtime/values";
 import type { FoundScheduler } from "../find-scheduler.js";
 import { doctorLimits } from "../limits.js";
-import { packageVersion } from "../shell/identity.js";
 import { claimWorkFolder, WorkFolderError } from "../shell/machine.js";
 
 export interface Finding {
@@ -89,7 +88,7 @@ function entryFinding(): Finding {
       require.resolve(name),
     );
     for (const path of paths) accessSync(path, constants.R_OK);
-    return ok("acme", `${packageVersion} at ${paths[0]}`);
+    return ok("acme", `${release} at ${paths[0]}`);
   } catch (error) {
     const reason = (error as Error).message;
     return fail("acme", reason, "install it again, in a folder that this machine can read");
@@ -327,10 +326,9 @@ async function peerFindings(address: string, security: Security | undefined): Pr
 type ReplyMap = ReadonlyMap<string, unknown>;
 
 function versionFinding(peerVersion: string): Finding {
-  if (peerVersion === packageVersion)
-    return ok("versions", `${peerVersion}, here and at the scheduler`);
-  const text = `${packageVersion} here, ${peerVersion} at the scheduler`;
-  return warn("versions", text, "install the same version in both places");
+  if (peerVersion === release) return ok("versions", `${peerVersion}, here and at the scheduler`);
+  const text = `${release} here, ${peerVersion} at the scheduler`;
+  return fail("versions", text, "install the same version in both places");
 }
 
 /** @param skewMs - by how much the scheduler's clock is ahead */

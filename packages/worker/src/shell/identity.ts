@@ -1,7 +1,6 @@
 // Builds a worker's registration message, identity reply and advertised address. Corresponds to
 // _register_with_scheduler and identity in Dask's worker.py.
-import { createRequire } from "node:module";
-import { acmeProtocol } from "@acme/protocol";
+import { acmeProtocol, release } from "@acme/protocol";
 import { view, type WorkerState } from "../core/index.js";
 import type { SchedulerKind } from "./scheduler-link.js";
 import type { WorkerServerOptions } from "./worker-options.js";
@@ -49,7 +48,7 @@ export function buildRegistration(
     extra: { lang: "js", ...(isAcme ? { acme: acmeProtocol } : {}) },
     stimulus_id: `worker-connect-${nowS}`,
     server_id: self.serverId,
-    ...(isAcme ? { ...reportedState, columns: true } : {}),
+    ...(isAcme ? reportedState : {}),
   };
 }
 
@@ -68,18 +67,13 @@ export function buildIdentity(
   };
 }
 
-const require = createRequire(import.meta.url);
-
-/** Version of this package. */
-export const packageVersion: string = require("@acme/worker/package.json").version;
-
 /**
  * Returns version information in Dask's format.
  *
  * @param packages - a Dask scheduler's package versions. They are unused here, but are echoed so that
  *   clients are not warned about missing packages.
  */
-export function workerVersions(packages: unknown = { acme: packageVersion }): object {
+export function workerVersions(packages: unknown = { acme: release }): object {
   const host = { node: process.versions.node, OS: process.platform, machine: process.arch };
   return { host, packages };
 }

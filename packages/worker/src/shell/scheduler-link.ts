@@ -2,7 +2,14 @@
 // closed. Connections are numbered, and the core (the worker's state machine) decides how to react to a
 // loss.
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Connection, connect, type OnLog, type Security, Stream } from "@acme/comm";
+import {
+  type Connection,
+  connect,
+  type OnLog,
+  releaseRefusal,
+  type Security,
+  Stream,
+} from "@acme/comm";
 import {
   AcmeError,
   acmeProtocol,
@@ -62,7 +69,7 @@ export class SchedulerLink {
   #stream: Stream | undefined;
   #link = 0;
   #address = "";
-  /** Whether the scheduler has sent batches in columnar form, and so can also read them. Older releases cannot. */
+  /** Whether the scheduler reads columnar messages. Dask's does not. */
   #hasColumns = false;
 
   constructor(options: SchedulerLinkOptions) {
@@ -91,7 +98,7 @@ export class SchedulerLink {
   /** @param maxDelayMs - how long the messages may be delayed for batching */
   send(messages: readonly WorkerToScheduler[], maxDelayMs: number): void {
     if (messages.length === 0) return;
-    const outgoing = this.#hasColumns ? tasksFinished.fold(messages) : messages;
+    const outgoing = this.#hasColumns ? tasksFinished.pack(messages) : messages;
     if (maxDelayMs > 0) this.#stream?.pushLate(outgoing, maxDelayMs);
     else this.#stream?.send(outgoing);
   }
@@ -184,6 +191,9 @@ export class SchedulerLink {
     const stop = () => connection.abort("the worker ends");
     signal.addEventListener("abort", stop, { once: true });
     try {
+      const refusal = releaseRefusal(connection, "worker");
+      if (refusal !== undefined)
+        throw new RegistrationError(`${address} was not joined: ${refusal}`);
       const kind = await identifyScheduler(connection, timeoutMs);
       connection.send(this.#options.registration(kind));
       const reply = await readReplyWithin(connection, timeoutMs);
@@ -198,7 +208,7 @@ export class SchedulerLink {
 
   #open(connection: Connection, reply: WireMap): void {
     this.#link += 1;
-    this.#hasColumns = false;
+    this.#hasColumns = connection.isAcmePeer;
     const link = this.#link;
     const heartbeatS = reply.get("heartbeat-interval");
     const workers = reply.get("workers");
@@ -246,8 +256,7 @@ export class SchedulerLink {
     try {
       for (const map of batch) {
         if (map.get("op") === computeTasks.op) {
-          this.#hasColumns = true;
-          computeTasks.unfold(map, messages);
+          computeTasks.unpack(map, messages);
           continue;
         }
         const message = schedulerToWorker.read(map);

@@ -8,7 +8,7 @@ import { isAcmeError } from "@acme/protocol";
 import { isOwned, type Ownership, recordLimits } from "@acme/runs";
 import { setTypedFolder } from "@acme/runtime";
 import { timeLimitSignal } from "@acme/runtime/values";
-import type { JobDemand, JobKeeper, RunJob } from "../../kept-cluster.js";
+import type { JobDemand, RunJob, RunProcess } from "../../kept-cluster.js";
 import { endRun, pendingOutcome } from "../control/end-run.js";
 import { FolderHandle } from "../control/folder-handle.js";
 import { runWaitingSubmissions } from "../control/start-waiting.js";
@@ -32,8 +32,8 @@ import {
 import { getRunJobs, lastErrorOutput } from "../status/status.js";
 import { abandonReason, hasSuccessor, isPermanent, shouldExit } from "./core/handover.js";
 import { type CoordinatorOrigin, exitCodes } from "./job-place.js";
-import { commonJobSettings, countLaterStarts, print } from "./keepers.js";
 import { ProgressRecord } from "./progress-record.js";
+import { commonJobSettings, countLaterStarts, print } from "./run-process.js";
 
 /** @internal */
 export const listRunJobs = async (run: DetachRequest): Promise<readonly RunJob[]> =>
@@ -283,7 +283,7 @@ class RunCoordinator {
       ...run,
       memoryKill,
       listJobs: () => listRunJobs(run),
-      kept: { ...run.kept, keeper: this.#createKeeper() },
+      kept: { ...run.kept, runProcess: this.#asRunProcess() },
       owner: {
         hasDisplaced: owner.hasDisplaced,
         check: () => owner.check(),
@@ -301,7 +301,7 @@ class RunCoordinator {
     };
   }
 
-  #createKeeper(): JobKeeper {
+  #asRunProcess(): RunProcess {
     const { pid, job, hasWorker } = this.#previousState;
     return {
       ...commonJobSettings(this.#run),

@@ -2,7 +2,7 @@
 // them.
 import { join } from "node:path";
 import { inspect } from "node:util";
-import { type RunPaths, sessionsIn } from "@acme/runs";
+import { type RunPaths, sessionsIn, unstoredFlags } from "@acme/runs";
 import { type Frontend, type MapOptionWith, mapOptions, spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { readJson, writeJson } from "../status/records.js";
@@ -63,20 +63,14 @@ export async function withEarlierOptions(
   return { options: { ...reusedOptions, ...definedOnly(requested) }, note: `as before: ${text}` };
 }
 
-/**
- * Returns a warning about options that were lost because version 0.2.0 did not store them. The recorded
- * command lines show whether any were given.
- */
+/** Returns a warning about options that an earlier release was given but did not store. */
 async function lostOptionsWarning(
   paths: RunPaths,
   requested: DetachOnlyOptions,
 ): Promise<string | undefined> {
-  const commandArgs = (await sessionsIn(paths.provenance)).flatMap(({ command }) => command ?? []);
-  const lostFlags = storedOptionNames.flatMap((name) => {
-    const flag = spellingFor("shell")(name);
-    const wasGiven = commandArgs.some((word) => String(word).split("=")[0] === flag);
-    return wasGiven && requested[name] === undefined ? flag : [];
-  });
+  const missing = storedOptionNames.filter((name) => requested[name] === undefined);
+  const flags = missing.map((name) => spellingFor("shell")(name));
+  const lostFlags = unstoredFlags(await sessionsIn(paths.provenance), flags);
   if (lostFlags.length === 0) return undefined;
   return `WARNING: an earlier version has not stored ${lostFlags.join(" and ")}; to keep it, cancel and give it again`;
 }

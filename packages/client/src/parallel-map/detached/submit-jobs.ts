@@ -12,7 +12,7 @@ import {
   type RunProgress,
   writeJson,
 } from "../status/records.js";
-import { countLaterStarts, createSubmitKeeper, launcherArgs } from "./keepers.js";
+import { countLaterStarts, launcherArgs, submittingProcess } from "./run-process.js";
 
 /** Estimates the memory that a job needs for its launcher and a coordinator, based on measured peaks. */
 export function coordinatorBytes(calls: number, inputBytes: number): number {
@@ -35,7 +35,7 @@ export async function submitFirstJobs(
   { groups, calls, done, print }: FirstJobsOptions,
 ): Promise<readonly RunJob[]> {
   const demands: Record<string, JobDemand> = {};
-  const keeper = createSubmitKeeper(run, {
+  const runProcess = submittingProcess(run, {
     endedCalls: done + countLaterStarts(run),
     maySubmit: () => true,
     onDemand: (cluster, demand) => {
@@ -43,7 +43,7 @@ export async function submitFirstJobs(
     },
   });
   for (const { suffix, clusterRequest } of groups) {
-    const kept = { name: run.kept.name + suffix, folder: run.kept.folder, keeper };
+    const kept = { name: run.kept.name + suffix, folder: run.kept.folder, runProcess };
     const provideOptions = { ...clusterRequest, kept, batchSystem: run.batchSystem, isTrial: true };
     await (await provideCluster(provideOptions)).cluster.close();
   }

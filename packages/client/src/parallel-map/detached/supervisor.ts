@@ -32,7 +32,7 @@ import {
   stepSupervisor,
 } from "./core/supervisor.js";
 import { type CoordinatorOrigin, exitCodes } from "./job-place.js";
-import { appendToLog, countLaterStarts, createSubmitKeeper, print } from "./keepers.js";
+import { appendToLog, countLaterStarts, print, submittingProcess } from "./run-process.js";
 
 /** @internal @param submitter - the id of the token with which the submitting process holds the private folder */
 export async function supervise(run: DetachRequest, submitter: string | undefined): Promise<void> {
@@ -149,14 +149,14 @@ async function replenish(
   let obstacle: SubmitObstacle | null = null;
   try {
     const { done, failed } = readProgress(run);
-    const keeper = createSubmitKeeper(run, {
+    const runProcess = submittingProcess(run, {
       endedCalls: done + failed + countLaterStarts(run),
       maySubmit: () => !hasEnded(run) && pendingOutcome(run) === undefined,
       onDemand: (_, demand) => {
         obstacle = demand.obstacle;
       },
     });
-    await jobs.replenish(cluster, jobCount, keeper);
+    await jobs.replenish(cluster, jobCount, runProcess);
     if (obstacle === null)
       appendToLog(run, "the background process has submitted the jobs that were missing");
   } catch (error) {

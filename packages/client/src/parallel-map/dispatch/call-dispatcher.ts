@@ -1,17 +1,10 @@
 // Runs the calls of a session (one start or resume of a map) once its folder and cluster are ready. Reads
-// their arguments, sends them as the core (the state machine in `core/step.ts`) decides, and records each
-// outcome in the report and the run folder.
+// their arguments, sends them as the core (the state machine in `core/step.ts`) decides, and passes each
+// outcome to `outcome-recorder.ts`.
 
-import {
-  isOutOfMemory,
-  type PythonResult,
-  ScriptEditedError,
-  type SubmittedScripts,
-} from "@acme/calls";
+import { ScriptEditedError, type SubmittedScripts } from "@acme/calls";
 import { TurnLoop } from "@acme/comm";
 import { mapOfKey } from "@acme/protocol";
-import { otherTaskId, parseCategories, taskIdAt, type WrittenResult } from "@acme/runs";
-import { callName, formatWalltime, sizeText, spellingFor } from "@acme/runtime/text";
 import type { Client } from "../../client.js";
 import { getPythonInfo } from "../../python/python-function.js";
 import type { BatchJobs } from "../../target.js";
@@ -22,59 +15,35 @@ import {
   type MapRules,
   MapState,
   type Outcome,
-  type Retry,
   validate,
 } from "../core/state.js";
 import { step } from "../core/step.js";
-import {
-  type CallKilledError,
-  getErrorCode,
-  type MapFailure,
-  RepeatedDrawsError,
-} from "../errors/map-errors.js";
+import { RepeatedDrawsError } from "../errors/map-errors.js";
 import { hasPerCallSizes } from "../inputs/call-requests.js";
 import type { CallArgs, InputChunk } from "../inputs/call-source.js";
-import { allArguments } from "../inputs/inputs.js";
 import type { MapDefinition } from "../options/compute-options.js";
-import { memorySetting } from "../options/per-call-options.js";
-import { adaptErrorToFrontend, showWarningsHint, warningsLogHint } from "../report/advice.js";
-import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
-import { CallUsages } from "../report/call-usages.js";
+import { adaptErrorToFrontend } from "../report/advice.js";
 import { watchStarts } from "../report/continued-calls.js";
-import { requestAdvice } from "../report/request-advice.js";
 import type { RunPrinter } from "../report/run-printer.js";
 import type { MapReportBuilder } from "../report/run-report.js";
-import { shownArgumentsText, toShownArguments } from "../report/shown-arguments.js";
-import { rewriteValuePath } from "../report/value-path.js";
-import { WarnedCalls } from "../report/warned-calls.js";
 import type { RunSession } from "../session/run-session.js";
 import { arrivalEvents } from "./arrivals.js";
 import { placeCalls } from "./call-placement.js";
+import { CallWarnings } from "./call-warnings.js";
+import type { DispatchParts } from "./dispatch-parts.js";
 import { FullDiskGuard } from "./full-disk.js";
 import { JobSender } from "./job-sender.js";
 import {
   buildMapTask,
   type CallSender,
-  type DoneCall,
   type FailedCall,
   LocalSender,
   type MapTask,
 } from "./map-cluster.js";
-import { pythonValue } from "./python-route.js";
+import { OutcomeRecorder } from "./outcome-recorder.js";
 import { watchEdits } from "./script-edits.js";
 import { TaskDescriptions } from "./task-descriptions.js";
 import { TaskSender } from "./task-sender.js";
-
-interface RunParts {
-  readonly definition: MapDefinition;
-  readonly rules: MapRules;
-  readonly report: MapReportBuilder;
-  readonly printer: RunPrinter;
-  readonly folder: RunSession | undefined;
-  /** Whether results arrive as Python pickles. */
-  readonly isPickled: boolean;
-  readonly onResults: (results: readonly object[]) => void;
-}
 
 export class CallDispatcher {
   /** Whether a call has been sent or a stored result delivered. If so, the run folder must be kept. */
@@ -85,40 +54,32 @@ export class CallDispatcher {
   descriptions: TaskDescriptions | undefined;
   /** The batch jobs that were started for this map and end with it. */
   ownJobs: BatchJobs | undefined;
-  readonly usages: CallUsages;
-  /** The kinds of warnings that have been given, such as the limits at which calls were killed. */
-  readonly #warnedKinds = new Set<string>();
-  readonly #warnedCalls = new WarnedCalls();
+  readonly recorder: OutcomeRecorder;
+  readonly #warnings: CallWarnings;
   readonly #definition: MapDefinition;
   readonly #rules: MapRules;
   readonly #report: MapReportBuilder;
   readonly #printer: RunPrinter;
   readonly #folder: RunSession | undefined;
-  /** The array indices of a batch script's calls, by position. */
-  readonly #arrayIndices: readonly number[] | undefined;
-  readonly #isPickled: boolean;
-  readonly #onResults: RunParts["onResults"];
-  /** The per-call arguments of the calls in flight, by position. */
-  readonly #callArgs = new Map<number, CallArgs>();
+  readonly #onResults: DispatchParts["onResults"];
   #sender: CallSender | undefined;
   #loop: TurnLoop<MapEvent, MapOutbox> | undefined;
   /** Why the calls were cancelled: a script was edited and not restored, or they repeat random numbers. */
   #stopError: ScriptEditedError | RepeatedDrawsError | undefined;
   readonly #fullDisk: FullDiskGuard | undefined;
 
-  constructor(parts: RunParts) {
+  constructor(parts: DispatchParts) {
     this.#definition = parts.definition;
     this.#rules = parts.rules;
     this.#report = parts.report;
     this.#printer = parts.printer;
     this.#folder = parts.folder;
-    this.#arrayIndices = scriptArrayIndices(parts.definition);
-    this.#isPickled = parts.isPickled;
     this.#onResults = parts.onResults;
-    this.usages = parts.folder?.usages ?? new CallUsages();
+    this.#warnings = new CallWarnings(parts, () => this.ownJobs !== undefined);
+    this.recorder = new OutcomeRecorder(parts, this.#warnings);
     const post = (event: MapEvent) => this.#loop?.post(event);
     this.#fullDisk =
-      parts.folder && new FullDiskGuard(parts.folder, post, () => this.#callArgs.keys());
+      parts.folder && new FullDiskGuard(parts.folder, post, () => this.recorder.callArgs.keys());
   }
 
   /** Whether cancelled calls may still be running. */
@@ -126,35 +87,9 @@ export class CallDispatcher {
     return this.#sender?.hasAbandonedCalls === true;
   }
 
-  /** A summary of the resources that the calls used, with advice on what to request next time. */
-  get resourceAdvice(): string | undefined {
-    const { options, inputs } = this.#definition;
-    const calls = this.#folder?.calls;
-    const named = makeCallsFormatter(this.#arrayIndices, calls);
-    return requestAdvice(this.usages, options, inputs.requests, { calls, named });
-  }
-
-  /** The line about the calls that warned, including those of earlier sessions. Undefined if none did. */
-  get warnedText(): string | undefined {
-    const { options } = this.#definition;
-    const folder = this.#folder;
-    const readHint = (id: number) =>
-      folder === undefined
-        ? showWarningsHint(options)
-        : warningsLogHint(id, folder.paths.folder, options.advice, folder.nameInFolder);
-    const { total, done, failed } = this.#report;
-    const calls = Number.isFinite(total) ? total : done + failed;
-    return this.#warnedCalls.text(calls, readHint, options.advice === "python");
-  }
-
   /** Formats the inputs of the call with this number. Returns undefined if the call is not in flight. */
   inputsOf(taskId: number): string | undefined {
-    return this.#inputsAt(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
-  }
-
-  #inputsAt(index: number, error?: Error): string | undefined {
-    const callArgs = this.#callArgs.get(index);
-    return callArgs && shownArgumentsText(toShownArguments(this.#definition, callArgs, error));
+    return this.recorder.inputsAt(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
   }
 
   /** Delivers the results of earlier sessions without running any call. */
@@ -177,7 +112,7 @@ export class CallDispatcher {
   async run(client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
     const task = await this.#buildTask(client, signal);
     this.mapId = mapOfKey(task.prefix);
-    const inputsOf = (index: number, error?: Error) => this.#inputsAt(index, error) ?? "";
+    const inputsOf = (index: number, error?: Error) => this.recorder.inputsAt(index, error) ?? "";
     if (client && !client.session.isDask)
       this.descriptions = new TaskDescriptions({ idOf: task.idOf, inputsOf });
     const source = this.#definition.inputs.open();
@@ -205,9 +140,9 @@ export class CallDispatcher {
             if (out.cancel.length > 0) sender.cancel(out.cancel);
             this.descriptions?.onSent(out.send);
             if (out.send.length > 0)
-              sender.send(out.send, (index) => this.#callArgs.get(index) as CallArgs);
+              sender.send(out.send, (index) => this.recorder.callArgs.get(index) as CallArgs);
             if (out.remaining !== null) sender.reportRemaining?.(out.remaining);
-            for (const retry of out.retries) this.#onRetry(retry);
+            for (const retry of out.retries) this.recorder.recordRetry(retry);
             if (out.outcomes.length > 0) this.#deliver(out.outcomes);
             if (out.pull > 0) source.read(out.pull, this.#onInputs).catch(reject);
             if (out.end === null) return;
@@ -239,7 +174,7 @@ export class CallDispatcher {
     const task = await buildMapTask(this.#definition, this.#folder);
     // Placement is unnecessary on the map's own batch jobs, which are sized for their calls.
     if (!client || this.ownJobs || !hasPerCallSizes(this.#definition.inputs.requests)) return task;
-    const onWaiting = () => this.#warnOfMissingLanguage(null);
+    const onWaiting = () => this.#warnings.ofMissingLanguage(null);
     const placementContext = { client, task, done: this.#folder?.settled, signal, onWaiting };
     try {
       return { ...task, optionsOf: await placeCalls(this.#definition, placementContext) };
@@ -298,9 +233,9 @@ export class CallDispatcher {
       else if (verbose === true && progress !== false)
         this.#printer.printCallLog(task.idOf(index), text);
     };
-    const onMissing = (language: string | null) => this.#warnOfMissingLanguage(language);
+    const onMissing = (language: string | null) => this.#warnings.ofMissingLanguage(language);
     const onWarning = (warning: string, index: number) => {
-      const call = makeCallsFormatter(this.#arrayIndices, this.#folder?.calls)([task.idOf(index)]);
+      const call = this.recorder.nameCalls([task.idOf(index)]);
       const text = `${call}, and perhaps others: ${warning}`;
       // A notebook keeps only the messages that the printer marks as warnings.
       if (this.#definition.options.advice === "python") this.#printer.warnOfResults(text);
@@ -333,66 +268,19 @@ export class CallDispatcher {
     return unfinished.length === 1 ? unfinished[0] : undefined;
   }
 
-  #warnOfMissingLanguage(language: string | null): void {
-    const worker = language === null ? "worker" : `${language} worker`;
-    const optionText = spellingFor(this.#definition.options.advice)(
-      "python: true",
-      "--python python3",
-    );
-    const pythonHint =
-      language === "Python" ? `; with ${optionText} acme's own workers run them` : "";
-    const text = `there is no ${worker} yet: the calls wait for the first one${pythonHint}`;
-    this.#printer.print(text, "WARNING");
-  }
-
-  #onRetry({ index, attempt, larger }: Retry): void {
-    this.#report.retried += 1;
-    if (larger === undefined) return;
-    this.#folder?.recordLargerJob(index, attempt, larger);
-    this.usages.kills.grown(this.#folder ? taskIdAt(this.#folder.calls, index) : index, larger);
-    const { memoryBytes, walltimeS } = larger;
-    const sizes = [memoryBytes && sizeText(memoryBytes), walltimeS && formatWalltime(walltimeS)];
-    const job = `a job with ${sizes.filter(Boolean).join(" and ")}`;
-    this.#warnOnce(job, index, `was killed at a limit, and runs again in ${job}`);
-  }
-
-  #warnOnce(kind: string, index: number, text: string): void {
-    if (this.#warnedKinds.has(kind)) return;
-    this.#warnedKinds.add(kind);
-    const taskId = this.#folder ? taskIdAt(this.#folder.calls, index) : index;
-    const isPython = this.#definition.options.advice === "python";
-    const call = { index, taskId, arrayIndex: this.#arrayIndices?.[index] };
-    this.#printer.print(`${callName(call, isPython)} ${text}`, "WARNING");
-  }
-
-  /**
-   * Warns immediately about a killed call, since the user may want to stop a run in which every call would
-   * be killed.
-   */
-  #warnOfKill({ index, error }: MapFailure): void {
-    if (getErrorCode(error) === "CALL_KILLED") {
-      this.#warnOnce((error as CallKilledError).limit, index, `failed: ${error.message}`);
-    } else if (isOutOfMemory(error)) {
-      const spell = spellingFor(this.#definition.options.advice);
-      const maxMemHint = this.ownJobs ? `, or ${spell("maxMem")} for such calls alone` : "";
-      const setting = memorySetting(this.#definition.inputs, index, spell);
-      const text = `was killed, probably out of memory: raise ${setting}${maxMemHint}`;
-      this.#warnOnce("memory", index, text);
-    }
-  }
-
   /** Results stay stored, so the same calls fail a resumed map too. */
   #stopIfDrawsRepeat(): void {
-    const { repeat } = this.usages.draws;
+    const { repeat } = this.recorder.usages.draws;
     if (repeat === undefined || this.#stopError !== undefined) return;
-    const calls = makeCallsFormatter(this.#arrayIndices, this.#folder?.calls)(repeat.ids);
+    const calls = this.recorder.nameCalls(repeat.ids);
     const isPython = getPythonInfo(this.#definition.fn) !== undefined;
     this.#stop(new RepeatedDrawsError(repeat.generator, calls, isPython));
   }
 
   readonly #onInputs = (chunk: InputChunk): void => {
     for (const [at, index] of chunk.positions.entries()) {
-      if (!this.#folder?.skipped.has(index)) this.#callArgs.set(index, chunk.calls[at] as CallArgs);
+      if (!this.#folder?.skipped.has(index))
+        this.recorder.callArgs.set(index, chunk.calls[at] as CallArgs);
     }
     for (const event of arrivalEvents(chunk, this.#folder)) this.#loop?.post(event);
   };
@@ -405,81 +293,11 @@ export class CallDispatcher {
   }
 
   #deliver(outcomes: readonly Outcome[]): void {
-    const results = outcomes.map((one) =>
-      one.status === "done" ? this.#recordSuccess(one) : this.#recordFailure(one),
-    );
+    const results = outcomes.map((one) => this.recorder.record(one));
     this.#stopIfDrawsRepeat();
     this.#onResults(results);
     this.#printer.update();
     const { done, failed, resumed, total } = this.#report;
     this.#definition.options.onProgress?.({ done: done + failed, failed, resumed, total });
-  }
-
-  /** Removes and returns the per-call arguments of a finished call. */
-  #releaseArgs(index: number): CallArgs | undefined {
-    const callArgs = this.#callArgs.get(index);
-    this.#callArgs.delete(index);
-    if (callArgs !== undefined)
-      this.#folder?.recordArguments(index, () => allArguments(this.#definition.inputs, callArgs));
-    return callArgs;
-  }
-
-  #countWarnings(index: number, warned: unknown): void {
-    if (warned === undefined) return;
-    const taskIdField = this.#folder && otherTaskId(this.#folder.calls, index);
-    this.#warnedCalls.add({ index, ...taskIdField, categories: parseCategories(warned) });
-  }
-
-  #recordFailure({ index, attempts, payload }: Outcome): object {
-    const callArgs = this.#releaseArgs(index);
-    const { error } = payload as FailedCall;
-    const shownArguments = callArgs
-      ? toShownArguments(this.#definition, callArgs, error)
-      : { args: [] };
-    const taskIdField = this.#folder && otherTaskId(this.#folder.calls, index);
-    const failure: MapFailure = {
-      index,
-      ...taskIdField,
-      ...(this.#arrayIndices && { arrayIndex: this.#arrayIndices[index] }),
-      ...shownArguments,
-      attempts,
-      ...(payload as FailedCall),
-    };
-    adaptErrorToFrontend(
-      rewriteValuePath(failure.error, this.#definition),
-      this.#definition.options.advice,
-    );
-    this.#warnOfKill(failure);
-    const { name, message } = failure.error;
-    this.usages.kills.failed(failure.taskId ?? index, `${name}: ${message}`);
-    this.#countWarnings(index, failure.warned);
-    this.#report.recordFailure(failure);
-    this.#folder?.recordFailure(failure);
-    return { status: "failed", ...failure };
-  }
-
-  #recordSuccess({ index, attempts, payload }: Outcome): object {
-    const { value, durationMs, where, usage, warned } = payload as DoneCall;
-    this.#releaseArgs(index);
-    this.#report.done += 1;
-    if (attempts === 0) this.#report.resumed += 1;
-    this.#countWarnings(index, attempts === 0 ? this.#folder?.keptEntry(index)?.warned : warned);
-    const measured = (usage !== "found" && usage) || {};
-    if (this.#folder !== undefined) {
-      const written = value as WrittenResult;
-      const { worker, host, jobId: job } = where ?? {};
-      // If the worker found an existing result, the measured time is not the call's duration.
-      const attemptInfo =
-        usage === "found"
-          ? { attempt: attempts }
-          : { attempt: attempts, worker, host, job, ms: durationMs, ...measured, warned };
-      if (attempts > 0) this.#folder.recordResult(index, written, attemptInfo);
-      return { index, status: "done", attempts, durationMs, path: this.#folder.path(written) };
-    }
-    const details = { index, status: "done", attempts, durationMs };
-    if (usage && usage !== "found")
-      this.usages.set(index, { ...usage, ms: durationMs, job: where?.jobId });
-    if (this.#definition.options.output === "none") return details;
-    return { ...details, value: this.#isPickled ? pythonValue(value as PythonResult) : value };
   }
 }

@@ -16,7 +16,9 @@ import { dispatchLimits } from "./limits.js";
 import { startOwnedClient } from "./map-client.js";
 import type { MapTask, SenderListener } from "./map-cluster.js";
 import { nextLimits } from "./size-classes.js";
-import { batchTaskKey, TaskSender, toFault } from "./task-sender.js";
+import { toFault } from "./task-faults.js";
+import { batchTaskKey } from "./task-packing.js";
+import { TaskSender } from "./task-sender.js";
 
 /** The cluster for one job size. */
 export interface Pool {

@@ -19,7 +19,8 @@ import type { DoneCalls } from "./job-groups.js";
 import { JobPools, type Pool, sizeSuffix } from "./job-pools.js";
 import { dispatchLimits } from "./limits.js";
 import type { CallSender, FailedCall, MapTask, SenderListener } from "./map-cluster.js";
-import { batchTaskKey, toFault } from "./task-sender.js";
+import { toFault } from "./task-faults.js";
+import { batchTaskKey } from "./task-packing.js";
 import {
   assessCutoff,
   countAsAttempt,

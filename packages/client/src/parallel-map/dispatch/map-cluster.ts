@@ -365,7 +365,7 @@ export async function callOutcomes(
         value: values[at],
         durationMs,
         where,
-        usage: report.usages?.[at],
+        usage: report.usages[at],
         warned,
       };
       return { index, ok: true, durationMs, payload };

@@ -1,23 +1,13 @@
-// Submits the tasks of a map to a scheduler, reports their results and failures, and tracks the cluster's
-// slots. The function is serialized once per map, and finished tasks are released.
-import { setTimeout as sleep } from "node:timers/promises";
 import { type CallsReport, reportIn, type SentCalls } from "@acme/calls";
-import { lostInputsReason, type TaskKey, taskKey, unknownKeyReason } from "@acme/protocol";
+import { lostInputsReason, type TaskKey, unknownKeyReason } from "@acme/protocol";
 import { PythonException } from "@acme/python";
-import { assembleArguments } from "@acme/runs";
 import { groupBy } from "@acme/runtime/values";
 import { isPromise } from "@acme/serialize";
 import type { Client } from "../../client.js";
-import { CancelledError, KilledWorker, NoClusterError } from "../../errors.js";
-import { type PackContext, packCalls, type TemplateCache } from "../../graph/pack.js";
-import { getPacker } from "../../graph/packers.js";
+import { CancelledError } from "../../errors.js";
+import { packCalls, type TemplateCache } from "../../graph/pack.js";
 import { KeyReference, type RemoteValue } from "../../graph/references.js";
-import {
-  type PackedTemplate,
-  type PackedValue,
-  packedBytes,
-  type TaskBatch,
-} from "../../graph/task-batch.js";
+import { type PackedTemplate, type PackedValue, packedBytes } from "../../graph/task-batch.js";
 import { checkTeams } from "../../mpi/check-teams.js";
 import type { FutureRecord } from "../../shell/future-record.js";
 import type { Session } from "../../shell/session.js";
@@ -26,23 +16,22 @@ import { batchOptions, type TaskOptions } from "../../task-options.js";
 import { decodeResult, getFailure, requestValue } from "../../values.js";
 import {
   type CallBatch,
-  type Fault,
-  mayBeOutOfMemory,
   noRemainingTasks,
   type RemainingTasks,
   type TaskId,
 } from "../core/state.js";
 import { getErrorCode } from "../errors/map-errors.js";
 import type { CallArgs } from "../inputs/call-source.js";
+import { watchSlots } from "./cluster-slots.js";
 import { dispatchLimits } from "./limits.js";
+import { type CallSender, callOutcomes, type MapTask, type SenderListener } from "./map-cluster.js";
+import { TaskFaults } from "./task-faults.js";
 import {
-  type CallSender,
-  callOutcomes,
-  type FailedCall,
-  type MapTask,
-  type PythonCallsOfMap,
-  type SenderListener,
-} from "./map-cluster.js";
+  batchTaskKey,
+  type PackedBatches,
+  packPythonCalls,
+  perTaskOptions,
+} from "./task-packing.js";
 
 export class TaskSender implements CallSender {
   hasAbandonedCalls = false;
@@ -298,196 +287,4 @@ interface SentTask {
   readonly record: FutureRecord;
   /** The value of `connectionChanges` when the task was sent. */
   readonly connection: number;
-}
-
-interface PackedBatches {
-  readonly batches: readonly CallBatch[];
-  readonly template: PackedTemplate;
-  readonly packedArgs: readonly PackedValue[];
-  readonly before: TaskBatch | undefined;
-  readonly options: TaskOptions;
-}
-
-const attemptSuffix = (attempt: number): string => (attempt > 1 ? `-try${attempt}` : "");
-
-/** Returns a task's key, which is unique to its calls and attempt within the run. */
-export function batchTaskKey(
-  { prefix, batchMark, idOf }: MapTask,
-  { indexes, attempt }: CallBatch,
-): TaskKey {
-  const batchSuffix = indexes.length > 1 ? `+${indexes.length - 1}${batchMark}` : "";
-  return taskKey(`${prefix}-${idOf(indexes[0] as number)}${batchSuffix}${attemptSuffix(attempt)}`);
-}
-
-/** Returns the options in which this task differs from the other tasks of its map. */
-function perTaskOptions({ optionsOf }: MapTask, { indexes, memoryBytes }: CallBatch): TaskOptions {
-  return { ...optionsOf?.(indexes[0] as number), ...(memoryBytes !== null && { memoryBytes }) };
-}
-
-interface PythonTasks {
-  /** The Python tasks, which must be submitted before the tasks that store their results. */
-  readonly tasks: TaskBatch;
-  /**
-   * Returns a call's arguments for the storing task: a reference to the Python result, and the declared
-   * output files.
-   */
-  readonly callArgsOf: (batch: CallBatch, index: number) => CallArgs;
-}
-
-/** Packs the Python calls of some tasks of a map. */
-async function packPythonCalls(
-  { fn, layout, shared, prefix, productsOf }: PythonCallsOfMap,
-  batches: readonly CallBatch[],
-  packing: {
-    readonly callArgsOf: (index: number) => CallArgs;
-    readonly idOf: (index: number) => number;
-    readonly options: TaskOptions;
-    readonly context: PackContext;
-  },
-): Promise<PythonTasks> {
-  const { callArgsOf, idOf, context } = packing;
-  const argumentsOf = (index: number) =>
-    assembleArguments(layout, [...callArgsOf(index), ...shared]);
-  const { executor: _, ...options } = packing.options;
-  const pythonTaskKey = ({ taskId, attempt }: CallBatch, index: number): TaskKey =>
-    taskKey(`${prefix}-python-${taskId}-${idOf(index)}${attemptSuffix(attempt)}`);
-  const calls = batches.flatMap((batch) => batch.indexes.map((index) => ({ batch, index })));
-  const callArgs = calls.map(({ batch, index }) => [
-    idOf(index),
-    batch.attempt,
-    ...argumentsOf(index),
-  ]);
-  const { template, packedArgs } = await getPacker(fn).pack({ fn, callArgs, shared: [] }, context);
-  return {
-    tasks: {
-      template,
-      keys: calls.map(({ batch, index }) => pythonTaskKey(batch, index)),
-      packedArgs,
-      desired: false,
-      options: batchOptions(options),
-    },
-    callArgsOf: (batch, index) => [
-      new KeyReference(pythonTaskKey(batch, index)),
-      productsOf(idOf(index), argumentsOf(index)),
-    ],
-  };
-}
-
-/**
- * Polls the number of slots while a map runs, since the cluster may grow or shrink and the core sends tasks
- * accordingly. Reports once if no worker can run the calls.
- */
-async function watchSlots(
-  client: Client,
-  { onEvent, onMissing, onFatal }: SenderListener,
-  { isPython, signal }: { readonly isPython: boolean; readonly signal: AbortSignal },
-): Promise<void> {
-  const { slotsMs, firstSlotsMs, noWorkersMs } = dispatchLimits;
-  const { session } = client;
-  const startMs = performance.now();
-  let missingLanguage: MissingLanguage;
-  let workerCount: number | undefined;
-  let waitMs: number = firstSlotsMs;
-  while (!signal.aborted) {
-    const threads = await queryThreadCounts(client, isPython ? "py" : "js");
-    const isEmpty = threads?.length === 0;
-    const pythonFailure = isPython && isEmpty ? session.cluster?.pythonFailure : undefined;
-    const failure = session.cluster?.failure ?? pythonFailure;
-    if (failure !== undefined) onFatal(new NoClusterError(failure));
-    if (missingLanguage === undefined && performance.now() - startMs > noWorkersMs) {
-      missingLanguage = await findMissingLanguage(client, isPython, isEmpty);
-      if (signal.aborted) return;
-      if (missingLanguage !== undefined) onMissing(missingLanguage);
-      // Suppress the scheduler's warning about the missing language, since the map has just printed its
-      // own.
-      if (missingLanguage) session.mapsThatWait += 1;
-    }
-    if (threads !== null) {
-      onEvent({ type: "slots", count: threads.reduce((sum, one) => sum + one, 0) });
-    }
-    // Poll again soon after a change, since workers usually join in groups.
-    waitMs =
-      isEmpty || threads?.length !== workerCount ? firstSlotsMs : Math.min(2 * waitMs, slotsMs);
-    workerCount = threads?.length;
-    await sleep(waitMs, undefined, { ref: false, signal }).catch(() => {});
-  }
-  if (missingLanguage) session.mapsThatWait -= 1;
-}
-
-/** The language of the missing workers. Null if there are no workers at all, and undefined if none are missing. */
-type MissingLanguage = "Python" | "JavaScript" | null | undefined;
-
-/** Finds which workers are missing. A Python map also needs JavaScript workers, which store its results. */
-async function findMissingLanguage(
-  client: Client,
-  isPython: boolean,
-  isEmpty: boolean,
-): Promise<MissingLanguage> {
-  if (isPython && isEmpty) return "Python";
-  if (isPython)
-    return (await queryThreadCounts(client, "js"))?.length === 0 ? "JavaScript" : undefined;
-  if (!isEmpty) return undefined;
-  return (await queryThreadCounts(client, "py"))?.length === 0 ? null : "JavaScript";
-}
-
-/** Returns the thread count of each worker of a language, or null if the scheduler is unreachable. */
-async function queryThreadCounts(client: Client, lang: "py" | "js"): Promise<number[] | null> {
-  const { session } = client;
-  try {
-    const threads = session.isDask
-      ? await client.ncores()
-      : ((await session.call({ op: "ncores_running", lang })) as Map<string, number>);
-    return [...threads.values()];
-  } catch {
-    return null;
-  }
-}
-
-export function toFault(error: Error, worker = ""): Fault {
-  // Extracts `10.0.0.7` from `tls://10.0.0.7:40001`.
-  const host = /^\w+:\/\/(.+):\d+$/.exec(worker)?.[1] ?? "";
-  const logTail = error instanceof PythonException ? (error.output?.tail ?? "") : "";
-  const payload: FailedCall = { error, worker, host, jobId: "", logTail };
-  return { code: getErrorCode(error), death: null, memory: null, payload };
-}
-
-/** Converts task errors into faults, adding the workers' memory limits if the task may have run out of memory. */
-export class TaskFaults {
-  readonly #client: Client;
-  #pendingQuery: Promise<ReadonlyMap<string, number>> | undefined;
-
-  constructor(client: Client) {
-    this.#client = client;
-  }
-
-  async fromError(error: Error): Promise<Fault> {
-    const killed = error instanceof KilledWorker ? error : undefined;
-    const death = killed?.death ?? null;
-    const memory = mayBeOutOfMemory(death) ? await this.#queryMemory(killed as KilledWorker) : null;
-    return { ...toFault(error, killed?.lastWorker), death, memory };
-  }
-
-  async #queryMemory({ lastWorker, memoryLimitBytes }: KilledWorker): Promise<Fault["memory"]> {
-    // Tasks that fail at the same time share one request.
-    this.#pendingQuery ??= memoryLimits(this.#client).finally(() => {
-      this.#pendingQuery = undefined;
-    });
-    // A briefly unreachable scheduler must not fail the map.
-    const limits = await this.#pendingQuery.catch(() => null);
-    if (limits === null) return null;
-    const allLimits = [...limits.values()];
-    // The dead worker is often no longer listed. Assume that it had as much memory as the smallest
-    // remaining worker.
-    const smallest = allLimits.length === 0 ? 0 : Math.min(...allLimits);
-    const workerBytes = memoryLimitBytes ?? limits.get(lastWorker) ?? smallest;
-    return { workerBytes, largestBytes: Math.max(0, ...allLimits) };
-  }
-}
-
-async function memoryLimits(client: Client): Promise<ReadonlyMap<string, number>> {
-  const { workers } = await client.schedulerInfo();
-  const limits = Object.entries(workers).map(([address, { memory_limit: bytes }]) => {
-    return [address, Number(bytes ?? 0)] as const;
-  });
-  return new Map(limits);
 }

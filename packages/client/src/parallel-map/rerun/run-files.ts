@@ -3,7 +3,9 @@
 
 import { isAbsolute } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { isSecret, softwareVersion, variableState } from "@acme/calls";
 import {
+  adoptEarlierResults,
   currentRunParts,
   type DesiredState,
   type Evidence,
@@ -35,13 +37,13 @@ import { arrayFacts } from "./array-facts.js";
 import { displayPath, type NeededFiles } from "./call-files.js";
 import { type CodeFiles, hashedFiles } from "./code-files.js";
 import { copiedGenerator } from "./copied-generators.js";
-import { adoptEarlierResults } from "./earlier-results.js";
 import { linesAfterCalls } from "./ended-calls.js";
 import { ModuleEdits } from "./module-edits.js";
 import { NamedFiles } from "./named-files.js";
 import { listNearby, nearbyRoots } from "./nearby-files.js";
 import { runsStoredModules } from "./python-files.js";
 import { type MapSettings, mapSettings } from "./settings.js";
+import { storedCommand } from "./stored-code.js";
 import { isProgramAsPlanned, lookAtToday } from "./today.js";
 
 interface FilesRequest {
@@ -96,7 +98,7 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
     listing: evidence.listing,
   };
   const unrecorded = [
-    ...(await adoptEarlierResults(request, evidence)),
+    ...(await adoptEarlierResults(request, evidence, presentState(request.storedRun))),
     ...(request.hasEndedCalls
       ? linesAfterCalls({ ...ended, isDeclared: named.declaredOutputs(), groups: named.groups })
       : []),
@@ -231,3 +233,11 @@ export function ignoreMatcher(ignore: Ignore, cwd: string): Evidence["isIgnored"
 /** Returns the patterns as the sources of regular expressions, which can be sent to workers. */
 export const ignoreExpressions = (ignore: Ignore): string[] =>
   ignoreGlobs(ignore).map((glob) => picomatch.makeRe(glob, { dot: true }).source);
+
+const presentState = (storedRun: StoredRun) => ({
+  softwareVersion,
+  variableState,
+  isSecret,
+  readScriptVariables: async () =>
+    (await storedCommand(storedRun).catch(() => undefined))?.script?.inherited,
+});

@@ -10,7 +10,8 @@ import type { GrowingSource } from "../inputs/growing-inputs.js";
 import type { MapDefinition, Output } from "../options/compute-options.js";
 import type { RunSession } from "../session/run-session.js";
 import { StoredCalls } from "../session/stored-calls.js";
-import { type Growth, MapRun } from "./map-run.js";
+import type { Growth } from "./map-computation.js";
+import { MapRun } from "./map-run.js";
 
 /** @internal */
 export type SubmittedOutcome = { readonly id: number } & (

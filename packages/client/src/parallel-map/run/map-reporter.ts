@@ -112,7 +112,7 @@ export class MapReporter {
     const { calls } = this.#run;
     const map = calls.mapId;
     if (map === undefined || this.#hasEnded) return [];
-    // Schedulers of earlier releases do not support this request.
+    // The news are sent even if the scheduler does not answer this.
     const indexes = await this.#callScheduler({ op: "longest_calls", map }).catch(() => []);
     return (indexes as number[]).flatMap((index) => {
       const inputs = calls.inputsOf(index);
@@ -126,7 +126,7 @@ export class MapReporter {
 }
 
 /** The scheduler adds the times of the kinds of failure. */
-type ReportedStatus = Omit<MapStatus, "failures" | "kinds"> & {
+type ReportedStatus = Omit<MapStatus, "reportCommand" | "failures" | "kinds"> & {
   readonly kinds: readonly Pick<KindCount, "kind" | "count">[];
 };
 

@@ -29,7 +29,7 @@ export function showWarnings({ session, printer }: RunEnding): void {
 export function reportOutcome(ending: RunEnding, closeError: DeferredError): void {
   const { definition, report, printer, session, dispatcher, onError } = ending;
   const { advice } = definition.options;
-  const { resourceAdvice, warnedText } = dispatcher ?? {};
+  const { resourceAdvice, warnedText } = dispatcher?.recorder ?? {};
   if (resourceAdvice !== undefined) printer.printResourceAdvice(resourceAdvice);
   if (session !== undefined) printer.printLinksNote(session);
   showWarnings(ending);

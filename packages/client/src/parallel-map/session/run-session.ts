@@ -7,14 +7,8 @@ import type { CallJob } from "@acme/calls";
 import {
   type CallList,
   type CallMetadata,
-  callsIn,
-  dropCopied,
-  ensureRoomForRecords,
-  FolderWatch,
-  gitAttributes,
   type HashFiles,
   holdsSeveral,
-  type Journal,
   ownAttributes,
   promote,
   type ResultOrigin,
@@ -22,7 +16,6 @@ import {
   readGitState,
   recordColumns,
   removeIfEmpty,
-  removeTemporaries,
   type SessionLocation,
   type StoredResult,
   type StorePlace,
@@ -32,7 +25,6 @@ import {
   warningsOf,
   writeFrames,
 } from "@acme/runs";
-import { cleanUpIfEmpty } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
 import type { JobSize } from "../core/state.js";
@@ -41,23 +33,18 @@ import type { MapDefinition } from "../options/compute-options.js";
 import { CallUsages } from "../report/call-usages.js";
 import { type PlanReport, planReport } from "../rerun/plan-report.js";
 import { checkRestorable } from "../rerun/restore-run.js";
-import { type AcceptedPlan, acceptRun, dropKeptContainer } from "./accept-run.js";
-import { ErrorFiles } from "./error-files.js";
-import { FailuresFile } from "./failures-file.js";
+import { acceptRun } from "./accept-run.js";
+import { closeSession } from "./close-session.js";
 import { checkFolderAccess } from "./folder-views.js";
-import { collectLateResults } from "./late-results.js";
 import { settledCalls, skippedCalls } from "./left-out-calls.js";
 import { discardRun, type OwnedRun, openRun } from "./open-run.js";
-import { damageWarnings, fileCountWarnings, RunFileWriter } from "./run-warnings.js";
-import { SessionArguments } from "./session-arguments.js";
+import { damageWarnings, fileCountWarnings } from "./run-warnings.js";
 import { SessionContainer } from "./session-container.js";
 import { hashLocally, type SessionFiles } from "./session-files.js";
-import { doneEntry, failedEntry, ProvenanceWriter } from "./session-records.js";
+import { doneEntry, failedEntry } from "./session-records.js";
 import { SessionRoom } from "./session-room.js";
 import { findMapFolder, readSessionSetup, type SessionSetup } from "./session-setup.js";
-
-/** How a session ended. With `done` and `recordFailure`, every call has finished. */
-export type SessionOutcome = "done" | "failed" | "cancelled";
+import { type SessionOutcome, SessionWriters } from "./session-writers.js";
 
 export class RunSession {
   /** Messages about old run folders, from the cleanup at the start. */
@@ -82,15 +69,8 @@ export class RunSession {
   readonly skipped: ReadonlySet<number>;
   readonly settled: ReturnType<typeof settledCalls>;
   readonly #setup: SessionSetup;
-  readonly #watch: FolderWatch;
-  readonly #provenance: ProvenanceWriter;
-  readonly #errors: ErrorFiles;
-  readonly #runFile: RunFileWriter;
+  readonly #writers: SessionWriters;
   readonly #shownWarnings: Set<string>;
-  #accepted: AcceptedPlan | undefined;
-  readonly #failures = new FailuresFile();
-  #location: SessionLocation | undefined;
-  readonly #arguments: SessionArguments;
 
   private constructor(setup: SessionSetup) {
     const { map, run, attributes } = setup;
@@ -105,11 +85,7 @@ export class RunSession {
     this.settled = settledCalls(this.done, this.skipped);
     this.files = setup.files;
     this.room = new SessionRoom(run);
-    this.#runFile = new RunFileWriter(storedRun, setup.warnings, run.owner);
     this.#shownWarnings = new Set(map.options.inputWarnings);
-    this.#watch = new FolderWatch(run.owner);
-    this.#provenance = new ProvenanceWriter(setup);
-    this.#errors = new ErrorFiles(storedRun, setup.errorFiles, run.owner);
     this.usages.kills = state.journal.kills;
     for (const [at, { written, entry }] of kept) {
       this.done.set(at, written);
@@ -117,9 +93,16 @@ export class RunSession {
     }
     const codeHash = code.at(-1)?.sha256 ?? "";
     this.origin = { runId, codeHash, fsync: map.options.fsync ?? fsync, seed };
-    this.#arguments = new SessionArguments(setup);
+    this.#writers = new SessionWriters(setup, {
+      session: this.session,
+      codeHash,
+      found: kept.size,
+    });
     const sources = { attributes, usages: this.usages, done: this.done, room: this.room };
-    this.container = new SessionContainer(map, run, { ...sources, inputs: this.#arguments });
+    this.container = new SessionContainer(map, run, {
+      ...sources,
+      inputs: this.#writers.arguments,
+    });
   }
 
   /**
@@ -158,27 +141,30 @@ export class RunSession {
 
   /** Stores the plan, unless that has been done. `begin`, `close` and `handOver` call this too. */
   async accept(): Promise<void> {
-    if (this.#accepted !== undefined) return;
+    if (this.#writers.accepted !== undefined) return;
     await this.opened.owner.refresh();
     const { storedRun } = this.opened;
     const { frames } = await encodeValue(this.#setup.attributes);
     const acceptance = this.#acceptRun();
     await writeFrames(storedRun.paths.attributes, frames, { replace: true, after: acceptance });
-    if (this.#arguments.known) await recordColumns(storedRun, this.#arguments.known);
+    if (this.#writers.arguments.known)
+      await recordColumns(storedRun, this.#writers.arguments.known);
   }
 
   async #acceptRun(): Promise<void> {
     const { storedRun, kept } = this.opened;
     const { restored } = this.opened.planned?.compared.plan ?? {};
     const accept = () =>
-      acceptRun(this.opened, { ...storedRun, run: this.#runFile.run }, this.files);
+      acceptRun(this.opened, { ...storedRun, run: this.#writers.runFile.run }, this.files);
     // Making room would delete the results that the plan restores.
-    this.#accepted = await (restored?.size ? accept() : this.room.write(accept));
-    for (const id of restored?.keys() ?? []) this.#errors.remove(id);
-    this.#watch.add(storedRun.paths.payload);
+    this.#writers.accepted = await (restored?.size ? accept() : this.room.write(accept));
+    for (const id of restored?.keys() ?? []) this.#writers.errors.remove(id);
+    this.#writers.watch.add(storedRun.paths.payload);
     // Refresh the results, since files restored from the container have new checksums.
     for (const at of kept.keys()) {
-      const result = this.#accepted.results.get(taskIdAt(storedRun.calls, at)) as StoredResult;
+      const result = this.#writers.accepted.results.get(
+        taskIdAt(storedRun.calls, at),
+      ) as StoredResult;
       this.done.set(at, result.written);
     }
   }
@@ -212,7 +198,7 @@ export class RunSession {
       ...damageWarnings(this.opened),
       ...fileCountWarnings(this.#setup.map, this.opened),
     ];
-    const texts = [...warningsOf(this.#runFile.run), ...notes, ...this.opened.sizeWarnings];
+    const texts = [...warningsOf(this.#writers.runFile.run), ...notes, ...this.opened.sizeWarnings];
     return texts.filter((text) => !this.#shownWarnings.has(text) && this.#shownWarnings.add(text));
   }
 
@@ -224,13 +210,13 @@ export class RunSession {
   /** Stores a warning about this session's calls. The caller has already printed it. */
   warn(text: string): void {
     this.#shownWarnings.add(text);
-    this.#runFile.warn(text);
+    this.#writers.runFile.warn(text);
   }
 
   /** Stores why calls are waiting or have stopped, replacing any earlier reason. The next plan clears it. */
   setWaitReason(text: string | undefined): void {
     if (text !== undefined) this.#shownWarnings.add(text);
-    this.#runFile.replaceWarnings("session", text === undefined ? [] : [text]);
+    this.#writers.runFile.replaceWarnings("session", text === undefined ? [] : [text]);
   }
 
   get calls(): CallList {
@@ -240,10 +226,6 @@ export class RunSession {
   /** The run as it was when this session opened it, with its plan. */
   get opened(): OwnedRun {
     return this.#setup.run;
-  }
-
-  get #journal(): Journal {
-    return (this.#accepted as AcceptedPlan).journal;
   }
 
   get paths(): RunPaths {
@@ -257,7 +239,7 @@ export class RunSession {
 
   /** Aborted if the folder disappears or another process takes the run over. The reason is the error to throw. */
   get lost(): AbortSignal {
-    return this.#watch.lost;
+    return this.#writers.watch.lost;
   }
 
   /** What workers must know to store results. */
@@ -278,7 +260,7 @@ export class RunSession {
    */
   async begin(location: SessionLocation, client?: Client): Promise<void> {
     const { session, paths, isNew } = this;
-    this.#location = location;
+    this.#writers.location = location;
     // A tidied run has no payload folder until the plan is accepted.
     const payload = existsSync(paths.payload) ? paths.payload : paths.folder;
     const marker = { run: paths.run, runId: this.origin.runId, payload };
@@ -292,8 +274,13 @@ export class RunSession {
     await this.opened.owner.refresh();
     await this.accept();
     await this.files.begin(client);
-    this.#journal.add({ state: "began", t: Date.now(), session, code: this.origin.codeHash });
-    const written = Promise.all([this.#journal.sync(), this.#provenance.begin(this.#progress)]);
+    this.#writers.journal.add({
+      state: "began",
+      t: Date.now(),
+      session,
+      code: this.origin.codeHash,
+    });
+    const written = Promise.all([this.#writers.journal.sync(), this.#writers.beginProvenance()]);
     const outcomes = await Promise.allSettled([
       written,
       accessCheck?.checked,
@@ -308,27 +295,27 @@ export class RunSession {
     const i = taskIdAt(this.calls, index);
     const { revision = 0 } = this.opened.storedRun.run;
     const entry = doneEntry({ id: i, codeHash: this.origin.codeHash, revision }, written, details);
-    const older = this.#accepted?.results.get(i)?.entry;
-    if (paths.written === paths.payload) this.#journal.add(entry);
-    else promote(this.opened.state, this.#journal, { folder: paths.written, entry, older });
+    const older = this.#writers.accepted?.results.get(i)?.entry;
+    if (paths.written === paths.payload) this.#writers.journal.add(entry);
+    else promote(this.opened.state, this.#writers.journal, { folder: paths.written, entry, older });
     this.usages.set(i, entry);
-    this.#errors.remove(i);
+    this.#writers.errors.remove(i);
     done.set(index, this.container.add(index, written));
   }
 
   /** Records a call that has failed and will not be retried. */
   recordFailure(failure: MapFailure): void {
-    this.#journal.add(failedEntry(failure, this.origin.codeHash));
-    this.#errors.writeFailure(failure);
-    this.#failures.add(failure);
+    this.#writers.journal.add(failedEntry(failure, this.origin.codeHash));
+    this.#writers.errors.writeFailure(failure);
+    this.#writers.failures.add(failure);
     // The call may have failed because the folder is gone, in which case the run should stop.
-    this.#watch.lookSoon();
+    this.#writers.watch.lookSoon();
   }
 
   /** Records that a call was killed and will be retried in a larger job. */
   recordLargerJob(index: number, attempt: number, size: JobSize): void {
     const i = taskIdAt(this.calls, index);
-    this.#journal.add({ state: "larger", t: Date.now(), i, attempt, size });
+    this.#writers.journal.add({ state: "larger", t: Date.now(), i, attempt, size });
   }
 
   /** Returns the journal entry of a result that was kept from an earlier session. */
@@ -341,7 +328,7 @@ export class RunSession {
     const firstSession = this.#setup.map.coordinator?.session ?? Number.POSITIVE_INFINITY;
     const entry = this.opened.state.journal.setbacks.get(taskIdAt(this.calls, index));
     if (entry === undefined || entry.session < firstSession) return undefined;
-    if (entry.state === "failed") return this.#errors.restoreFailure(entry);
+    if (entry.state === "failed") return this.#writers.errors.restoreFailure(entry);
     return { attempts: entry.attempt, size: entry.size };
   }
 
@@ -351,7 +338,7 @@ export class RunSession {
    * @throws InputsChangedError if the call has a result that was computed from other arguments
    */
   recordArguments(index: number, args: () => readonly unknown[]): void {
-    this.#arguments.record(index, args, this.done.has(index));
+    this.#writers.arguments.record(index, args, this.done.has(index));
   }
 
   /** Path of one result. */
@@ -371,58 +358,7 @@ export class RunSession {
     count: number,
     { continues = false }: { readonly continues?: boolean } = {},
   ): Promise<void> {
-    const { kind = "files" } = this.opened.storedRun.rules;
-    let isComplete = false;
-    await this.#watch.lookNow();
-    try {
-      if (!this.lost.aborted) {
-        await this.accept();
-        await ensureRoomForRecords(this.paths);
-        // Collect late results only if a container must list them. Otherwise their files are enough.
-        if (continues && (kind === "files" || kind === "packed")) {
-          await collectLateResults(this.opened.storedRun, this.done, (i, late) =>
-            this.recordResult(i, late),
-          );
-        }
-        await this.#reviewFiles({ waits: outcome !== "cancelled" });
-        // Do not build the single file for a cancelled run: it would be incomplete, and the per-call files
-        // have the results.
-        const skipsContainer = outcome === "cancelled" && kind === "single";
-        if (!skipsContainer) isComplete = await this.#writeResults(count);
-      }
-    } finally {
-      const dropsFiles = outcome !== "cancelled" && this.container.replacesFiles && isComplete;
-      await this.#release(outcome, dropsFiles);
-    }
-  }
-
-  /**
-   * Records warnings about files that changed during the calls, and deletes an old container that is no
-   * longer needed.
-   */
-  async #reviewFiles(options: { readonly waits: boolean }): Promise<void> {
-    const { storedRun, kept } = this.opened;
-    const provenance = {
-      revision: storedRun.run.revision ?? 0,
-      codeHash: this.origin.codeHash,
-      endedMs: 0,
-    };
-    const results = new Map([...this.done.keys()].map((at) => [at, kept.get(at) ?? provenance]));
-    const warnings = await this.files.end(results, options);
-    if (warnings === undefined) await this.files.save();
-    else this.#runFile.replaceWarnings("files", warnings);
-    const loss = await dropKeptContainer(this.opened, this.#accepted?.keptContainer, this.done);
-    if (loss !== undefined) this.#runFile.warn(loss);
-  }
-
-  /** @returns whether the container has the results of all calls, so that their files are not needed */
-  async #writeResults(count: number): Promise<boolean> {
-    const callCount = Number.isFinite(count) ? count : callsIn(this.done);
-    const isComplete = await this.container.finish(callCount, gitAttributes(await this.#setup.git));
-    const isRewritten = !this.opened.isContainerComplete && !this.opened.isSettled;
-    if (isRewritten && isComplete && this.container.replacesFiles) await this.#runFile.markTidied();
-    await this.#failures.write(this.opened, callCount, this.skipped);
-    return isComplete;
+    await closeSession(this, this.#writers, { outcome, count, continues, git: this.#setup.git });
   }
 
   /** Stores the run and releases it, so that a coordinator can run its calls. */
@@ -430,49 +366,14 @@ export class RunSession {
     await this.accept();
     await this.files.save();
     const { session, origin } = this;
-    this.#journal.add({ state: "began", t: Date.now(), session, code: origin.codeHash });
-    await beforeRelease().finally(() => this.#release("detached"));
-  }
-
-  async #release(outcome: SessionOutcome | "detached", dropsFiles = false): Promise<void> {
-    const { paths } = this;
-    const { owner, storedRun } = this.opened;
-    const journal = this.#accepted?.journal;
-    await this.#provenance.whenIdle();
-    await this.#watch.end();
-    try {
-      if (this.lost.aborted || journal === undefined) return;
-      await removeTemporaries(owner, paths.payload);
-      if (paths.written !== paths.payload) {
-        await removeTemporaries(owner, paths.written);
-        await cleanUpIfEmpty(paths.written);
-      }
-      await this.#arguments.save();
-      journal.add({ state: "ended", t: Date.now(), outcome });
-      const synced = Promise.all([journal.sync(), this.#errors.written(), this.#runFile.written()]);
-      const ended = new Date().toISOString();
-      await this.#provenance.write({ ...this.#progress, ended, outcome }, synced);
-      // Delete before releasing the run, since the next update may link to these files. Leftover files are
-      // harmless.
-      if (dropsFiles) await dropCopied(owner, storedRun, { withRemoved: false }).catch(() => 0);
-    } finally {
-      await journal?.close();
-      // Release even after an error such as a full disk, so that the next owner does not have to wait.
-      await (this.lost.aborted ? owner.abandon() : owner.release());
-    }
+    this.#writers.journal.add({ state: "began", t: Date.now(), session, code: origin.codeHash });
+    await beforeRelease().finally(() => this.#writers.release("detached"));
   }
 
   /** Undoes `open` for a session that failed to start. */
   async discard(): Promise<void> {
-    await this.#provenance.whenIdle();
-    await this.#watch.end();
-    await this.#accepted?.journal.close();
+    await this.#writers.stop();
+    await this.#writers.accepted?.journal.close();
     await discardRun(this.opened, { withContainer: this.container.wasCreatedHere });
-  }
-
-  get #progress() {
-    const { session, keptCount, origin } = this;
-    const calls = this.#journal.summary;
-    return { session, where: this.#location, codeHash: origin.codeHash, found: keptCount, calls };
   }
 }

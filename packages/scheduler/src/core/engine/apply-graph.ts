@@ -17,7 +17,6 @@ import {
   ClientState,
   type ClientWork,
   type Constraint,
-  flag,
   type GraphPlan,
   hasFlag,
   isNative,
@@ -25,6 +24,7 @@ import {
 } from "./model.js";
 import { attachRecovered, findTask, isRecovered, restoreFailure } from "./recovery.js";
 import type { EngineState } from "./state.js";
+import { flag } from "./task-flags.js";
 import { isNeeded, recommend, recommendRelease } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
 import { log, newStimulusId, sendToClient, type Turn } from "./turn.js";

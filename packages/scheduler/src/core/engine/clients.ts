@@ -27,7 +27,8 @@ import {
   reportTaskState,
   undesire,
 } from "./desires.js";
-import { ClientState, type Task } from "./model.js";
+import type { Task } from "./model.js";
+import { ClientState } from "./model.js";
 import { findTask, isSettling } from "./recovery.js";
 import { recommend } from "./task-states.js";
 import { runTransitions } from "./transitions.js";

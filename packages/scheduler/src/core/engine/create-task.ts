@@ -6,18 +6,10 @@ import { type ConstraintSpec, keySplit, ownKey, type TaskKey, wireKey } from "@a
 import { getOrInsert } from "@acme/runtime/values";
 import { coreLimits } from "../limits.js";
 import { ensureOpenWorkers } from "../policy/open-workers.js";
-import {
-  Constraint,
-  flag,
-  hasFlag,
-  stateCode,
-  Task,
-  TaskGroup,
-  TaskPrefix,
-  type TaskStateName,
-} from "./model.js";
+import { Constraint, hasFlag, Task, TaskGroup, TaskPrefix } from "./model.js";
 import { Slab, Template } from "./run-specs.js";
 import type { EngineState } from "./state.js";
+import { flag, stateCode, type TaskStateName } from "./task-flags.js";
 import { adjustStateCounts, changeState, markTouched } from "./task-states.js";
 import type { Turn } from "./turn.js";
 

@@ -6,8 +6,10 @@ import { coreLimits } from "../limits.js";
 import { reorder } from "../policy/ready-queue.js";
 import { copyItems, has, sizeOf, withItem, withoutItem } from "./collections.js";
 import { erredMessage } from "./errors.js";
-import { type ClientState, ensureExtras, flag, hasFlag, type Task } from "./model.js";
+import type { ClientState } from "./model.js";
+import { ensureExtras, hasFlag, type Task } from "./model.js";
 import type { EngineState } from "./state.js";
+import { flag } from "./task-flags.js";
 import { recommend, recommendRelease } from "./task-states.js";
 import { sendToClient, type Turn } from "./turn.js";
 

@@ -13,9 +13,11 @@ import { onLoadChanged } from "../policy/open-workers.js";
 import { dequeue } from "../policy/ready-queue.js";
 import { has, itemsOf, sampleFrom } from "./collections.js";
 import { adoptRun } from "./former-runs.js";
-import { flag, hasFlag, isNative, type Task, templateOf, type WorkerState } from "./model.js";
+import type { WorkerState } from "./model.js";
+import { hasFlag, isNative, type Task, templateOf } from "./model.js";
 import { beginProcessing, unreserve } from "./processing.js";
 import { Slab, type Template } from "./run-specs.js";
+import { flag } from "./task-flags.js";
 import { enterState } from "./task-states.js";
 import { sendToWorker, type Turn } from "./turn.js";
 

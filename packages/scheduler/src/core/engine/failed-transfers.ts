@@ -4,15 +4,10 @@
 import { coreLimits } from "../limits.js";
 import { has, itemsOf, sizeOf } from "./collections.js";
 import { transferFailed } from "./errors.js";
-import {
-  ensureExtras,
-  flag,
-  hasFlag,
-  type Processing,
-  type Task,
-  type WorkerState,
-} from "./model.js";
+import type { WorkerState } from "./model.js";
+import { ensureExtras, hasFlag, type Processing, type Task } from "./model.js";
 import type { EngineState } from "./state.js";
+import { flag } from "./task-flags.js";
 import { recommend } from "./task-states.js";
 import { freeKey, log, type Turn } from "./turn.js";
 import { isRunning, mayRunOn } from "./valid-workers.js";

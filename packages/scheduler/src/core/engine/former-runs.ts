@@ -5,22 +5,24 @@ import { type RunId, type TaskKey, taskKey } from "@acme/protocol";
 import type { WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { has } from "./collections.js";
-import { flag, hasFlag, type Task, type WorkerState } from "./model.js";
+import type { WorkerState } from "./model.js";
+import { hasFlag, type Task } from "./model.js";
 import type { EngineState, FormerRun } from "./state.js";
+import { flag } from "./task-flags.js";
 import { flushFreed, freeKey, type Turn, wakeBy } from "./turn.js";
 import { isRunning, matchesWorkerNames, meetsRestrictions, validWorkers } from "./valid-workers.js";
 
 export function adoptRunningTasks(
   turn: Turn,
   worker: WorkerState,
-  { running = new Map(), resumes = false }: WorkerRegistration,
+  { running = new Map() }: WorkerRegistration,
 ): void {
   const { formerRuns } = turn.state;
   const untilMs = turn.nowMs + coreLimits.formerRunsMs;
   for (const [wire, runId] of running) {
     const key = taskKey(wire);
     forgetRun(turn, key);
-    const runFields = { worker, untilMs, runId: runId as RunId, resumes };
+    const runFields = { worker, untilMs, runId: runId as RunId };
     const run = { ...runFields, hasEnded: false, isDropped: false };
     formerRuns.set(key, run);
     if (isAssignedElsewhere(turn, turn.state.tasks.get(key))) dropRun(turn, key, run);
@@ -88,9 +90,7 @@ export function adoptRun(turn: Turn, key: TaskKey, worker: WorkerState): RunId |
   const { formerRuns } = turn.state;
   const run = formerRuns.size === 0 ? undefined : formerRuns.get(key);
   if (run === undefined) return null;
-  // Workers of older releases cannot resume a run without `free-keys`, so drop it first. That is not needed
-  // if the run has ended, since they then answer `compute-task` with the stored result.
-  if (run.worker !== worker || !(run.resumes || run.hasEnded)) dropRun(turn, key, run);
+  if (run.worker !== worker) dropRun(turn, key, run);
   if (run.isDropped) flushFreed(turn);
   // Keep the record if its worker is not ready yet, because that worker may still steal the task back.
   if (run.worker === worker || run.worker.runningAtRegistration.length === 0)

@@ -1,8 +1,9 @@
 // A graph that Python has materialized gives the same result whether it is applied at once or in
 // parts, which only shorten the steps. Lost keys are reported as Dask reports them.
-import { clientId, Serialized, type TaskKey, type UnfoldedGraph } from "@acme/protocol";
+import { clientId, type MaterializedGraph, Serialized, type TaskKey } from "@acme/protocol";
 import { expect, it } from "vitest";
-import { newState, type SchedulerState } from "../features/table.js";
+import type { SchedulerState } from "../features/scheduler-state.js";
+import { newState } from "../features/table.js";
 import { newOutbox, type Outbox } from "../outbox.js";
 import { itemsOf } from "./collections.js";
 import { randomBelow } from "./state.js";
@@ -30,7 +31,7 @@ class World {
   }
 
   /** @returns how many steps it took until all was applied */
-  submit(graph: UnfoldedGraph, keys: string[]): Outbox[] {
+  submit(graph: MaterializedGraph, keys: string[]): Outbox[] {
     const expr_ser = new Serialized({ serializer: "pickle" });
     const messages = [{ op: "update-graph" as const, keys, expr_ser }];
     this.step({ type: "client-messages", link: 1, messages });
@@ -66,7 +67,7 @@ class World {
 }
 
 /** Keys in any order, ranks that respect what needs what, run specs in slabs of seven. */
-function randomGraph(seed: number, externals: TaskKey[] = []): UnfoldedGraph {
+function randomGraph(seed: number, externals: TaskKey[] = []): MaterializedGraph {
   const random = { random: seed } as SchedulerState;
   const below = (n: number) => randomBelow(random, n);
   const n = 40 + below(40);
@@ -87,7 +88,7 @@ function randomGraph(seed: number, externals: TaskKey[] = []): UnfoldedGraph {
     indices.push(...needs);
     offsets[i + 1] = indices.length;
   }
-  const slabs: UnfoldedGraph["slabs"][number][] = [];
+  const slabs: MaterializedGraph["slabs"][number][] = [];
   for (let from = 0; from < n; from += 7) {
     const count = Math.min(7, n - from);
     const bytes = Uint8Array.from({ length: count }, (_, i) => from + i);

@@ -21,60 +21,9 @@ import type { Link } from "../events.js";
 import type { PeerVersions } from "../limits.js";
 import { policyLimits } from "../policy/limits.js";
 import { PriorityHeap, type Relation, TaskSet } from "./collections.js";
+import { type Demand, Load } from "./load.js";
 import { type PickledSpecs, type RunSpecStore, Slab, type Template } from "./run-specs.js";
-
-export const stateNames = [
-  "released",
-  "waiting",
-  "no-worker",
-  "queued",
-  "processing",
-  "memory",
-  "erred",
-  "forgotten",
-] as const;
-
-const stateCodes = Object.fromEntries(stateNames.map((name, code) => [name, code])) as Readonly<
-  Record<TaskStateName, number>
->;
-
-export function stateCode(name: TaskStateName): number {
-  return stateCodes[name];
-}
-
-export type TaskStateName = (typeof stateNames)[number];
-
-/** Bits of `Task.flags`. */
-export const flag = Object.freeze({
-  actor: 1,
-  /** A Dask graph marked the task as producing data without inputs. It is always a root task. */
-  dataProducer: 2,
-  /** A dependency is missing and cannot be recomputed. */
-  lostDependencies: 4,
-  /** The task is in the list of tasks to place at the end of the step. */
-  inReady: 16,
-  /** The task was on a worker that died, and must run alone. */
-  suspect: 32,
-  /** The task changed in this step, and is checked afterwards if validation is on. */
-  touched: 64,
-  /** The task is queued for a worker of its own, instead of in its constraint's queue. */
-  alone: 128,
-  /** The result is a collection that Python sends item by item. */
-  collection: 256,
-  /** The task is never treated as a root task, however large its group. */
-  neverRoot: 512,
-  /** No client is awaiting the task, so it runs after all others. */
-  postponed: 1024,
-  /** The task was submitted by a running task, which is probably waiting for it. */
-  nested: 2048,
-  /** Dask's loose restrictions: the task goes to a named worker, but others may steal it. */
-  loose: 8192,
-  /** The result could not be transferred, so dependents run on its worker if allowed. */
-  pinned: 16384,
-});
-
-/** The four bits above the flags hold the task's recommended state during a step. */
-export const recommendationShift = 15;
+import type { TaskStateName } from "./task-flags.js";
 
 /** Where a task runs, from dispatch until it leaves `processing`. */
 export interface Processing {
@@ -91,36 +40,6 @@ export interface Processing {
   steal: { stimulusId: StimulusId; thief: WorkerState } | null;
   /** True if the worker declined a steal because the task had started. */
   started: boolean;
-}
-
-/** A task's share of a prefetch window. Estimated at dispatch, and later subtracted unchanged. */
-export interface Demand {
-  /** The number of threads, or 0 once the task has seceded. */
-  readonly slots: number;
-  readonly resources: ReadonlyMap<string, number> | undefined;
-  /** The expected time including transfers. `timeUs` is the run time counted against the window. */
-  readonly workUs: number;
-  readonly timeUs: number;
-  /** Memory that the task will add to the worker. `inputBytes` is the inputs that it keeps there. */
-  readonly bytes: number;
-  readonly inputBytes: number;
-}
-
-/** The total demand on the threads or on one resource, weighted by the amount that each task needs. */
-export class Usage {
-  /** Counted for resources only. */
-  tasks = 0;
-  amount = 0;
-  workUs = 0;
-  timeUs = 0;
-  bytes = 0;
-  inputBytes = 0;
-}
-
-/** The total demand of the tasks in a worker's prefetch window. */
-export class Load {
-  readonly threads = new Usage();
-  readonly resources = new Map<string, Usage>();
 }
 
 /** Fields that few tasks need. */

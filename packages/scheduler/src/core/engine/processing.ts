@@ -3,7 +3,8 @@
 import { assert } from "@acme/protocol";
 import { onLoadChanged } from "../policy/open-workers.js";
 import { addDemand, estimateDemand } from "../policy/window.js";
-import { type Task, templateOf, type WorkerState } from "./model.js";
+import type { WorkerState } from "./model.js";
+import { type Task, templateOf } from "./model.js";
 import type { Turn } from "./turn.js";
 
 /** Assigns a task to a worker, and adds its demand to the worker's load. */

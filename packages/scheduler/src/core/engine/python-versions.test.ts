@@ -2,7 +2,8 @@
 import { clientId } from "@acme/protocol";
 import { expect, it } from "vitest";
 import type { SchedulerEvent } from "../events.js";
-import { newState, type SchedulerState } from "../features/table.js";
+import type { SchedulerState } from "../features/scheduler-state.js";
+import { newState } from "../features/table.js";
 import { newOutbox } from "../outbox.js";
 import { step } from "./step.js";
 

@@ -152,7 +152,7 @@ test("a running task continues, and its result is kept until it is requested", (
   const ended = { type: "worker-messages", link: 2, messages: [{ ...finished, ...rest }] };
   expect(after(100, ended).ops).toEqual([]);
   const { sentMessages } = after(100, client(1), clientSends(1, update(["a"], { again: true })));
-  // The worker, of a release that does not say `resumes`, answers this with what it has.
+  // The worker answers this with what it has.
   expect(sentMessages.filter(([link]) => link === 2).map(([, , message]) => message)).toMatchObject(
     [{ op: "task-template" }, { op: "compute-task", key: "a", run_id: 7 }],
   );
@@ -163,7 +163,7 @@ test("a running task continues, and its result is kept until it is requested", (
 /** A worker that runs `a` for the scheduler before, under run id 7. */
 function running(link: number, more = {}) {
   const { registration, ...event } = worker(link, {}, `server-${link}`, 1);
-  const runs = { running: new Map([["a", 7]]), resumes: true };
+  const runs = { running: new Map([["a", 7]]) };
   return { ...event, registration: { ...registration, ...runs, ...more } };
 }
 const workerSends = (link: number, message: object) => ({
@@ -263,13 +263,6 @@ test("a run that fails before its assignment is repeated with a new run id", () 
   expect(after(0, workerSends(2, failure)).ops).toEqual(["2 free-keys"]);
   const reported = toWorker(after(0, ...asksAgain(["a"])));
   expect(reported).toMatchObject([{ op: "compute-task", run_id: expect.not.toBeOneOf([7]) }]);
-});
-
-test("a worker of an earlier release drops its run first, and gets a new run id", () => {
-  after(0, running(2, { resumes: undefined }));
-  const [first, second] = toWorker(after(0, ...asksAgain(["a"])));
-  expect(first).toMatchObject({ op: "free-keys", keys: ["a"] });
-  expect(second).toMatchObject({ op: "compute-task", run_id: expect.not.toBeOneOf([7]) });
 });
 
 test("recovered data without a graph is available to clients that name it", () => {

@@ -2,12 +2,13 @@
 // resubmit their graphs. Client messages are held back during a short "settling" period, so that the
 // workers report first and their results are not recomputed.
 
-import { Serialized, type TaskKey, taskKey, type WireKey } from "@acme/protocol";
+import { type TaskKey, taskKey, type WireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import type { UpdateGraph, WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { createInMemoryTask } from "./create-task.js";
-import { ensureExtras, type Task, type WorkerState } from "./model.js";
+import type { WorkerState } from "./model.js";
+import { ensureExtras, type Task } from "./model.js";
 import { addReplica, setBytes } from "./replicas.js";
 import type { EngineState, RecoveredValue, Recovery } from "./state.js";
 import { changeState, markTouched } from "./task-states.js";
@@ -157,8 +158,6 @@ export function restoreFailure(task: Task, failure: Failure): void {
   extras.blame = task;
   extras.exception = exception;
   extras.traceback = traceback;
-  // Clients up to 0.2.0 send no text, but the scheduler's own errors have it in their header.
-  const text = exception instanceof Serialized ? exception.header.get("message") : undefined;
-  extras.exceptionText = exception_text ?? (typeof text === "string" ? text : "");
+  extras.exceptionText = exception_text ?? "";
   extras.tracebackText = traceback_text ?? "";
 }

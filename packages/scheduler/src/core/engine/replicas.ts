@@ -12,8 +12,10 @@ import {
   withoutItem,
 } from "./collections.js";
 import { onFormerRunFinished } from "./former-runs.js";
-import { flag, hasFlag, type Task, type WorkerState } from "./model.js";
+import type { WorkerState } from "./model.js";
+import { hasFlag, type Task } from "./model.js";
 import type { EngineState } from "./state.js";
+import { flag } from "./task-flags.js";
 import { recommend } from "./task-states.js";
 import { freeKey, type Turn } from "./turn.js";
 

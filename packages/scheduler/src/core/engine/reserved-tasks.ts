@@ -4,7 +4,8 @@
 import { jobOfWorker, type TaskKey, taskKey } from "@acme/protocol";
 import type { CoreRequest } from "../events.js";
 import { coreLimits } from "../limits.js";
-import { flag, type Task, type WorkerState } from "./model.js";
+import type { Task, WorkerState } from "./model.js";
+import { flag } from "./task-flags.js";
 import { recommend } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
 import { type Turn, wakeBy } from "./turn.js";

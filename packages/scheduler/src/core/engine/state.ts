@@ -1,25 +1,24 @@
 // The scheduler's central state: tables, indexes, counters, and recent transitions and log lines. Only code
 // under core/ modifies it, and other code reads it through `view.ts`. Features such as locks and shuffles
-// add their own state in features/table.ts.
+// add their own state in features/scheduler-state.ts.
 import type { ClientId, RunId, TaskKey, WorkerAddress } from "@acme/protocol";
 import type { Link } from "../events.js";
 import { coreLimits, type SchedulerOptions } from "../limits.js";
 import type { LogEntry } from "../outbox.js";
 import { policyLimits } from "../policy/limits.js";
 import { TaskTable } from "./collections.js";
-import {
-  type ClientState,
-  type Constraint,
-  type ReadyQueue,
-  stateNames,
-  type Task,
-  type TaskGroup,
-  type TaskPrefix,
-  type TaskStateName,
-  type WorkerBuckets,
-  type WorkerState,
+import type {
+  ClientState,
+  Constraint,
+  ReadyQueue,
+  Task,
+  TaskGroup,
+  TaskPrefix,
+  WorkerBuckets,
+  WorkerState,
 } from "./model.js";
 import type { Template } from "./run-specs.js";
+import { stateNames, type TaskStateName } from "./task-flags.js";
 
 /** Options with their defaults filled in. */
 type Settings = ReturnType<typeof resolveSettings>;
@@ -290,8 +289,6 @@ export interface FormerRun {
   /** The run is dropped unless a client requests the task by this time. */
   readonly untilMs: number;
   readonly runId: RunId;
-  /** False for older workers, which need `free-keys` before a running task is assigned again. */
-  readonly resumes: boolean;
   /** True if the run has finished, and the worker holds its result. */
   hasEnded: boolean;
   /** True if the worker was told to free the run. */

@@ -19,10 +19,10 @@ import {
   removeExpiredClients,
 } from "./clients.js";
 import { dropExpiredFormerRuns } from "./former-runs.js";
-import { flag } from "./model.js";
 import { dropRecovered } from "./recovery.js";
 import { releaseReserved } from "./reserved-tasks.js";
 import { failUnrunnable, warnOfMissingLanguages } from "./restrictions.js";
+import { flag } from "./task-flags.js";
 import { type FullState, flushFreed, newStimulusId, Turn } from "./turn.js";
 import { validateTouched } from "./validate.js";
 import {

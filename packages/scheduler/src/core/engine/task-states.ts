@@ -3,16 +3,15 @@
 // at the end of the step.
 import { assert } from "@acme/protocol";
 import { itemsOf } from "./collections.js";
+import type { Task, TaskPrefix } from "./model.js";
+import { type EngineState, recordStimulus, recordTransition } from "./state.js";
 import {
   flag,
   recommendationShift,
   stateCode,
   stateNames,
-  type Task,
-  type TaskPrefix,
   type TaskStateName,
-} from "./model.js";
-import { type EngineState, recordStimulus, recordTransition } from "./state.js";
+} from "./task-flags.js";
 import type { Turn } from "./turn.js";
 
 /** The allowed transitions from each task state. */

@@ -9,19 +9,11 @@ import { dropTask } from "./create-task.js";
 import { inMemoryMessage, releaseFireAndForget } from "./desires.js";
 import { leaveQueue } from "./dispatch.js";
 import { actorLost, erredMessage } from "./errors.js";
-import {
-  type ClientState,
-  ensureExtras,
-  flag,
-  hasFlag,
-  recommendationShift,
-  stateNames,
-  type Task,
-  type TaskStateName,
-  type WorkerState,
-} from "./model.js";
+import type { ClientState, WorkerState } from "./model.js";
+import { ensureExtras, hasFlag, type Task } from "./model.js";
 import { endProcessing } from "./processing.js";
 import { addReplica, removeAllReplicas, setBytes } from "./replicas.js";
+import { flag, recommendationShift, stateNames, type TaskStateName } from "./task-flags.js";
 import {
   enterState,
   isActive,

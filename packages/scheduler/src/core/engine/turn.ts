@@ -16,8 +16,9 @@ import {
 import { addTo } from "@acme/runtime/values";
 import type { CoreRequest, FeatureEvent, RequestId, UpdateGraph } from "../events.js";
 import { type Call, type LogEntry, type Outbox, send } from "../outbox.js";
-import type { ClientState, Task, TaskStateName, WorkerState } from "./model.js";
+import type { ClientState, Task, WorkerState } from "./model.js";
 import { addNotice, type EngineState } from "./state.js";
+import type { TaskStateName } from "./task-flags.js";
 
 /** The handlers of one hook, in call order. Each may require a state type with its feature's fields. */
 type Listeners<Told extends unknown[]> = readonly {

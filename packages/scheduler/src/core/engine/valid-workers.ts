@@ -1,8 +1,10 @@
 // Determines which workers may run a task, by language, size, resources and name, regardless of load.
 // Corresponds to Dask's valid_workers.
 import type { ConstraintSpec } from "@acme/protocol";
-import { type Constraint, flag, hasFlag, type Task, type WorkerState } from "./model.js";
+import type { WorkerState } from "./model.js";
+import { type Constraint, hasFlag, type Task } from "./model.js";
 import type { EngineState } from "./state.js";
+import { flag } from "./task-flags.js";
 
 export const isRunning = (worker: WorkerState): boolean =>
   worker.status === "running" && !worker.leaving;

@@ -6,18 +6,11 @@ import { loadBucket } from "../policy/open-workers.js";
 import { queuedTasks } from "../policy/ready-queue.js";
 import { addDemand, isOversubscribed } from "../policy/window.js";
 import { has, itemsOf } from "./collections.js";
-import {
-  flag,
-  hasFlag,
-  Load,
-  recommendationShift,
-  stateCode,
-  stateNames,
-  type Task,
-  type TaskPrefix,
-  type WorkerState,
-} from "./model.js";
+import { Load } from "./load.js";
+import type { WorkerState } from "./model.js";
+import { hasFlag, type Task, type TaskPrefix } from "./model.js";
 import type { EngineState } from "./state.js";
+import { flag, recommendationShift, stateCode, stateNames } from "./task-flags.js";
 import { isActive, isNeeded, isUnplaced } from "./task-states.js";
 import type { FullState } from "./turn.js";
 

@@ -2,7 +2,8 @@
 import { acmeProtocol, type ClientId } from "@acme/protocol";
 import { expect, it } from "vitest";
 import type { SchedulerEvent, WorkerRegistration } from "../events.js";
-import { newState, type SchedulerState } from "../features/table.js";
+import type { SchedulerState } from "../features/scheduler-state.js";
+import { newState } from "../features/table.js";
 import { newOutbox, type Outbox } from "../outbox.js";
 import { step } from "./step.js";
 
@@ -84,11 +85,11 @@ it("does not warn about equal versions, or another Node patch release", () => {
   expect(warnings(out)).toEqual([]);
 });
 
-it("refuses another protocol, naming both releases, and closes the connection", () => {
+it("refuses another release, naming both, and closes the connection", () => {
   const state = fresh();
-  const other = { protocol: acmeProtocol + 1, acme: "9.0.0" };
+  const other = { acme: "9.0.0" };
   const out = outboxAfter(state, worker("a", other), client(other));
-  const text = /\(acme 9\.0\.0\) speaks version \d+ .* scheduler \(acme 0\.1\.0\) version \d+/;
+  const text = /runs acme 9\.0\.0, and the scheduler 0\.1\.0: install the same release/;
   expect(replyOf(out, 0)).toMatchObject({ status: "error", message: expect.stringMatching(text) });
   expect(replyOf(out, 1)).toMatchObject({ error: expect.stringMatching(text) });
   expect(out.close).toHaveLength(2);
@@ -105,18 +106,12 @@ it("accepts Dask peers regardless of their versions", () => {
 it("warns every mismatched worker, but logs each mismatch once", () => {
   const state = fresh();
   const node = { node: "22.1.0" };
-  const out = outboxAfter(
-    state,
-    worker("a", node),
-    worker("b", node),
-    worker("c", { acme: "0.2.0" }),
-  );
+  const out = outboxAfter(state, worker("a", node), worker("b", node));
   for (const i of [0, 1]) {
     expect(replyOf(out, i).warning).toMatch(/runs Node 22\.1\.0, the scheduler 20\.19\.2/);
   }
   expect(warnings(out)).toEqual([
     expect.stringContaining("worker a, and maybe others, runs Node 22.1.0"),
-    expect.stringContaining("runs acme 0.2.0, the scheduler 0.1.0"),
   ]);
 });
 

@@ -1,7 +1,6 @@
-// Checks the versions of a registering peer. A different protocol version is rejected. Different acme or
-// Node versions cause a warning, logged once per mismatch. Python packages are compared in a table, as in
-// Dask's version_module.
-import { acmeProtocol, isOldDask, oldestDask } from "@acme/protocol";
+// Checks the versions of a registering peer. Another release of acme is rejected. Another Node causes a
+// warning, logged once per mismatch. Python packages are compared in a table, as in Dask's version_module.
+import { isOldDask, oldestDask, otherReleaseText } from "@acme/protocol";
 import type { Packages, PeerVersions } from "../limits.js";
 import type { WorkerState } from "./model.js";
 import type { EngineState } from "./state.js";
@@ -26,27 +25,18 @@ function textAt(versions: unknown, group: string, name: string): string | null {
   return typeof value === "string" ? value : null;
 }
 
-/**
- * Returns the reason for rejecting a peer, or null if it may register. `peer.acme` is its version of acme's
- * protocol, or 0 for a Dask peer.
- */
+/** Returns the reason for rejecting a peer, or null if it may register. `peer.acme` is 0 for a Dask peer. */
 export function versionRefusal(
   state: EngineState,
   role: "worker" | "client",
   peer: { readonly acme: number; readonly versions: PeerVersions },
 ): string | null {
   if (peer.acme === 0) return oldDaskRefusal(role, peer.versions.dask ?? null);
-  if (peer.acme === acmeProtocol) return null;
-  const peerVersion = releaseSuffix(peer.versions.acme);
-  const localVersion = releaseSuffix(state.settings.versions?.acme ?? null);
-  return (
-    `this ${role} ${peerVersion} speaks version ${peer.acme} of acme's protocol, the scheduler ${localVersion} ` +
-    `version ${acmeProtocol}: install the same release of acme for both`
-  );
+  const [ofPeer, own] = [peer.versions.acme, state.settings.versions?.acme ?? null];
+  return ofPeer === null || own === null || ofPeer === own
+    ? null
+    : otherReleaseText(role, ofPeer, own);
 }
-
-const releaseSuffix = (version: string | null): string =>
-  version === null ? "" : `(acme ${version})`;
 
 /** Returns the version warning for a worker, or null if there is none. */
 export function workerWarning(turn: Turn, { versions, acme, name }: WorkerState): string | null {
@@ -87,22 +77,13 @@ function describeDifference(
   other: PeerVersions,
   otherLabel: string,
 ): string | null {
-  const parts: string[] = [];
-  if (peer.acme !== null && other.acme !== null && peer.acme !== other.acme) {
-    parts.push(`runs acme ${peer.acme}, ${otherLabel} ${other.acme}`);
-  }
-  if (
-    majorVersion(peer.node) !== majorVersion(other.node) &&
-    peer.node !== null &&
-    other.node !== null
-  ) {
-    const consequence = "features of the newer version fail on the older one";
-    parts.push(`runs Node ${peer.node}, ${otherLabel} ${other.node} (${consequence})`);
-  }
-  return parts.length === 0 ? null : parts.join(" and ");
+  if (peer.node === null || other.node === null) return null;
+  if (majorVersion(peer.node) === majorVersion(other.node)) return null;
+  const consequence = "features of the newer version fail on the older one";
+  return `runs Node ${peer.node}, ${otherLabel} ${other.node} (${consequence})`;
 }
 
-const majorVersion = (version: string | null): string | null => version?.split(".")[0] ?? null;
+const majorVersion = (version: string): string | undefined => version.split(".")[0];
 
 /** Returns an error message if a peer's Dask version is too old, and null otherwise. */
 function oldDaskRefusal(role: "worker" | "client", dask: string | null): string | null {

@@ -15,10 +15,12 @@ import { has, itemsOf } from "./collections.js";
 import { onTransferError, onTransferMissed } from "./failed-transfers.js";
 import { onFormerRunFailed, onFormerRunFinished } from "./former-runs.js";
 import { onExecutorDied } from "./interrupted.js";
-import { ensureExtras, flag, type Task, type WorkerState } from "./model.js";
+import type { WorkerState } from "./model.js";
+import { ensureExtras, type Task } from "./model.js";
 import { secede } from "./processing.js";
 import { addKeys, addReplica, dropReplica } from "./replicas.js";
 import { onStealResponse } from "./steal-requests.js";
+import { flag } from "./task-flags.js";
 import { recommend, transitionIndex } from "./task-states.js";
 import { runTransitions, toMemory, transition } from "./transitions.js";
 import {

@@ -1,20 +1,12 @@
 // Connects the "features" (locks, shuffles, dashboard records and so on) to the "engine" (basic task
 // scheduling), by listing the handlers of each hook, event and request in call order. To add a feature,
-// write its file, list its functions here, and add its fields to SchedulerState.
+// write its file, list its functions here, and add its fields to `scheduler-state.ts`.
 import { type ExtensionRequest, mapTasksTopic, taskKey } from "@acme/protocol";
 import type { ClientState } from "../engine/model.js";
 import { addKeys } from "../engine/replicas.js";
 import { recordRunningJobs } from "../engine/reserved-tasks.js";
 import { expectWorkers, setResources, setRestrictions } from "../engine/restrictions.js";
-import { EngineState } from "../engine/state.js";
-import {
-  type FeatureMessage,
-  type Features,
-  rejectRequest,
-  reply,
-  type Turn as TurnOf,
-  wakeBy,
-} from "../engine/turn.js";
+import { type FeatureMessage, type Features, rejectRequest, reply } from "../engine/turn.js";
 import { onHeartbeat } from "../engine/worker-messages.js";
 import { unregister } from "../engine/workers.js";
 import type { CoreRequest, FeatureEvent, RequestId } from "../events.js";
@@ -25,10 +17,6 @@ import {
   acquireLocks,
   clearEvent,
   closeSemaphore,
-  endAcquire,
-  endAcquireLocks,
-  endEventWait,
-  expireLeases,
   refreshLeases,
   registerSemaphore,
   releaseLease,
@@ -41,35 +29,28 @@ import {
 import {
   changeDatasets,
   dropFlushMarkers,
-  endFlush,
   getDatasets,
   listDatasets,
   onFlushMarker,
 } from "./coordination/datasets.js";
-import { forgetMetadata, type MetadataLevel, setMetadata } from "./coordination/metadata.js";
+import { forgetMetadata, setMetadata } from "./coordination/metadata.js";
 import {
   closeQueue,
   confirmItem,
   confirmVariable,
   createQueue,
   deleteVariable,
-  endGetItems,
-  endGetVariable,
-  endPut,
-  endWaitForTask,
   forgetReader,
   getItems,
   getVariable,
   putValue,
   releaseUnconfirmed,
   replyQueueSize,
-  resumePuts,
 } from "./coordination/shared-values.js";
 import {
   handleLogEvent,
   logEvent,
   subscribe,
-  TopicEvents,
   unsubscribe,
   unsubscribeAll,
 } from "./coordination/topics.js";
@@ -77,30 +58,25 @@ import { rebalance, replicate } from "./data/copies.js";
 import {
   beginSampling,
   endSampling,
-  type MemoryManager,
   manageMemory,
   recordMemory,
-  Samplers,
   sampleMemory,
   updateReplicas,
 } from "./data/memory.js";
 import {
-  beginScatter,
-  freeArrivals,
   onTransferred,
   placeData,
   recordIfScattering,
   scatter,
   updateData,
 } from "./data/scatter.js";
-import { Activities, recordActivity } from "./observe/activities.js";
-import { FailureRecord, recordFailure } from "./observe/failures.js";
-import { endHistory, Histories, takeDueSamples } from "./observe/history.js";
+import { recordActivity } from "./observe/activities.js";
+import { recordFailure } from "./observe/failures.js";
+import { endHistory, takeDueSamples } from "./observe/history.js";
 import { recordInterrupted, reportWorkerDeath } from "./observe/interruptions.js";
-import { countTask, Outcomes } from "./observe/outcomes.js";
-import { reportProgress, unwatch, Watches, watch } from "./observe/progress.js";
+import { countTask } from "./observe/outcomes.js";
+import { reportProgress, unwatch, watch } from "./observe/progress.js";
 import {
-  CollectedMetadata,
   collectEndedTask,
   expectTasks,
   recordRun,
@@ -114,23 +90,14 @@ import {
   recordBars,
   recordRunning,
   recordSubmitter,
-  Timeline,
 } from "./observe/timeline.js";
-import type { Parked } from "./parked.js";
-import {
-  beginRenewal,
-  type Overtaking,
-  replyAfterRenewal,
-  retry,
-  updateOvertaking,
-} from "./python/overtaking.js";
+import { beginRenewal, replyAfterRenewal, retry, updateOvertaking } from "./python/overtaking.js";
 import { registerPlugin, unregisterPlugin } from "./python/plugins.js";
 import { abandonMaterialize, onMaterialized, receivePythonGraph } from "./python/python-graphs.js";
 import {
   addPythonCandidate,
   endPythonRequest,
   onHelperAnswered,
-  PythonRequests,
   pythonRequestFailed,
   removePythonCandidate,
   retryOnWorker,
@@ -138,12 +105,7 @@ import {
   updatePythonRequests,
   validatePythonRequests,
 } from "./python/python-work.js";
-import {
-  getOrCreateShuffle,
-  getShuffle,
-  onShufflePlanned,
-  Shuffles,
-} from "./python/shuffle-layout.js";
+import { getOrCreateShuffle, getShuffle, onShufflePlanned } from "./python/shuffle-layout.js";
 import {
   endShuffles,
   finishShuffles,
@@ -151,55 +113,19 @@ import {
   reachBarrier,
   recordProgress,
   restrictTask,
-  updateBarrier,
 } from "./python/shuffle-runs.js";
+import type { Extension, Turn } from "./scheduler-state.js";
+import { SchedulerState } from "./scheduler-state.js";
+import { toPendingRequest, validateExtensions } from "./waiting.js";
 import {
-  Extensions,
-  nextOverdue,
-  type PendingRequest,
-  type PendingRequestOf,
-  toPendingRequest,
-  validateExtensions,
-} from "./waiting.js";
-import { expireRemaining, type RemainingWork, recordRemaining } from "./workers/adaptive.js";
-import { finishRestarts, onRestartTimeout, restart, restartWorkers } from "./workers/restart.js";
+  abandonRequest,
+  updateExtensions,
+  updateParked,
+  withdrawRequest,
+} from "./waiting-requests.js";
+import { expireRemaining, recordRemaining } from "./workers/adaptive.js";
+import { finishRestarts, restart, restartWorkers } from "./workers/restart.js";
 import { onWorkerRetired, retireWorkers } from "./workers/retire.js";
-
-/** The engine's state, extended with the state of each feature. */
-export class SchedulerState extends EngineState {
-  readonly features: Features = features;
-  parked: Map<RequestId, Parked> = new Map();
-  calls: Map<number, RequestId> = new Map();
-  transfers: Map<number, RequestId> = new Map();
-  nextTransfer = 0;
-  scatterNext = 0;
-  /** Work that is delegated to Python. */
-  pythonRequests = new PythonRequests(this.settings.python);
-  shuffles = new Shuffles();
-  extensions = new Extensions();
-  metadata: MetadataLevel = new Map();
-  metadataBytes = 0;
-  topics = new TopicEvents();
-  collected = new CollectedMetadata();
-  /** Dask's task stream records. Null until a client first requests them. */
-  taskStream: TaskStream | null = null;
-  timeline = new Timeline();
-  histories = new Histories();
-  failures = new FailureRecord();
-  activities = new Activities();
-  outcomes = new Outcomes();
-  memoryManager: MemoryManager = {
-    isRunning: this.settings.managesMemory,
-    nextMs: Number.POSITIVE_INFINITY,
-  };
-  samplings = new Samplers();
-  watches = new Watches();
-  remaining: RemainingWork = new Map();
-  retried: Overtaking["retried"] = [];
-  answers: Overtaking["answers"] = [];
-  overtakenMs = Number.POSITIVE_INFINITY;
-  nannyPlugins: Map<string, Uint8Array> = new Map();
-}
 
 /**
  * Makes the state of a scheduler that nobody has connected to yet.
@@ -211,10 +137,8 @@ export class SchedulerState extends EngineState {
  * ```
  */
 export function newState(options: SchedulerOptions): SchedulerState {
-  return new SchedulerState(options);
+  return new SchedulerState(options, features);
 }
-
-type Turn = TurnOf<SchedulerState>;
 
 const features: Features = {
   event: (turn: Turn, event) => eventHandlers[event.type](turn, event as never),
@@ -282,7 +206,8 @@ const eventHandlers: Events = {
   materialized(turn, { pythonRequestId, graph, behind = [] }) {
     if (retryOnWorker(turn, pythonRequestId, graph)) return;
     const task = endPythonRequest(turn, pythonRequestId);
-    if (task?.type === "unfold") onMaterialized(turn, pythonRequestId, task, [graph, ...behind]);
+    if (task?.type === "materialize")
+      onMaterialized(turn, pythonRequestId, task, [graph, ...behind]);
   },
   "shuffle-planned"(turn, { pythonRequestId, layout }) {
     const task = endPythonRequest(turn, pythonRequestId);
@@ -299,7 +224,7 @@ const eventHandlers: Events = {
 /** Assigns waiting work to Python, and fails the work that no process can take. */
 function assignPythonRequests(turn: Turn): void {
   for (const { id, task, error } of updatePythonRequests(turn)) {
-    if (task.type === "unfold") onMaterialized(turn, id, task, [{ error }]);
+    if (task.type === "materialize") onMaterialized(turn, id, task, [{ error }]);
     else onShufflePlanned(turn, task.plan.planId, { error });
   }
 }
@@ -393,10 +318,6 @@ function replyOk<Request>(handler: (turn: Turn, request: Request) => void) {
   };
 }
 
-type Extension<Rest extends unknown[]> = {
-  [O in ExtensionRequest["op"]]: (turn: Turn, pending: PendingRequestOf<O>, ...rest: Rest) => void;
-};
-
 /** Handlers for Dask's scheduler extensions, which may defer their replies. */
 const extensionHandlers: Extension<[]> = {
   variable_set: putValue,
@@ -424,75 +345,3 @@ const extensionHandlers: Extension<[]> = {
   start_task_metadata: startCollecting,
   stop_task_metadata: stopCollecting,
 };
-
-/** Handlers for waiting requests that time out (`hasTimedOut`) or are cancelled. */
-const endWaitHandlers: Partial<Extension<[hasTimedOut: boolean]>> = {
-  variable_get: endGetVariable,
-  queue_get: endGetItems,
-  queue_put: endPut,
-  event_wait: endEventWait,
-  semaphore_acquire: endAcquire,
-  multi_lock_acquire: endAcquireLocks,
-  publish_put: endFlush,
-  publish_delete: endFlush,
-};
-
-function endWaiting(turn: Turn, pending: PendingRequest, hasTimedOut: boolean): void {
-  if (endWaitForTask(turn, pending, hasTimedOut)) return;
-  endWaitHandlers[pending.request.op]?.(turn, pending as never, hasTimedOut);
-}
-
-/** Resumes requests whose tasks have become known, and expires leases and overdue requests. */
-function updateExtensions(turn: Turn): void {
-  resumePuts(turn);
-  expireLeases(turn);
-  for (let pending = nextOverdue(turn); pending !== undefined; pending = nextOverdue(turn)) {
-    endWaiting(turn, pending, true);
-  }
-}
-
-/** Sends the timeout reply to a withdrawn request, unless it has already been answered. */
-function withdrawRequest(turn: Turn, { requestId }: { requestId: RequestId }): void {
-  const pending = turn.state.extensions.waiting.get(requestId);
-  if (pending !== undefined) endWaiting(turn, pending, true);
-}
-
-/** Cleans up a request whose caller has disconnected. */
-function abandonRequest(turn: Turn, { requestId }: { requestId: RequestId }): void {
-  const pending = turn.state.extensions.waiting.get(requestId);
-  if (pending !== undefined) endWaiting(turn, pending, false);
-  const parked = turn.state.parked.get(requestId);
-  // Restarts and copy jobs run to completion even without a caller.
-  if (parked?.kind === "restart" || parked?.kind === "copies") return;
-  if (parked?.kind === "scatter") freeArrivals(turn, parked);
-  turn.state.parked.delete(requestId);
-}
-
-/** Expires overdue parked requests, and retries scatters that were waiting for a worker. */
-function updateParked(turn: Turn): void {
-  for (const parked of [...turn.state.parked.values()]) {
-    if (parked.kind === "scatter" && (turn.workersChanged || parked.startAtMs > 0)) {
-      beginScatter(turn, parked);
-    }
-    // As in Dask, a scatter's timeout only covers the wait for a worker.
-    if (parked.kind === "scatter" && (parked.transfers.size > 0 || parked.startAtMs > 0)) continue;
-    if (parked.kind === "shuffle-barrier") {
-      updateBarrier(turn, parked);
-      continue;
-    }
-    if (parked.deadlineMs > turn.nowMs) {
-      wakeBy(turn, parked.deadlineMs);
-      continue;
-    }
-    if (!turn.state.parked.delete(parked.requestId)) continue;
-    if (parked.kind === "restart") onRestartTimeout(turn, parked);
-    else if (parked.kind === "retire") reply(turn, parked.requestId, parked.retired);
-    else if (parked.kind === "copies") {
-      rejectRequest(turn, parked.requestId, "copying between workers timed out", "TimeoutError");
-    } else {
-      freeArrivals(turn, parked);
-      const message = "no worker took the scattered data in time";
-      rejectRequest(turn, parked.requestId, message, "TimeoutError");
-    }
-  }
-}

@@ -3,16 +3,11 @@
 // stays `waiting` until its inputs exist, and is recalled if its predecessor leaves that worker unfinished.
 import { firstItem, has, itemsOf, sizeOf } from "../engine/collections.js";
 import { sendComputeTask } from "../engine/dispatch.js";
-import {
-  flag,
-  hasFlag,
-  isNative,
-  type Task,
-  templateOf,
-  type WorkerState,
-} from "../engine/model.js";
+import type { WorkerState } from "../engine/model.js";
+import { hasFlag, isNative, type Task, templateOf } from "../engine/model.js";
 import { beginProcessing, recordChainStart } from "../engine/processing.js";
 import type { EngineState } from "../engine/state.js";
+import { flag } from "../engine/task-flags.js";
 import { enterState } from "../engine/task-states.js";
 import { abortTask, freeKey, type Turn } from "../engine/turn.js";
 import { isRunning, validWorkers } from "../engine/valid-workers.js";

@@ -1,8 +1,10 @@
 // Chooses the worker on which a ready task would start first, like Dask's decide_worker. Root tasks (those
 // with no or few inputs) do not come here, because they wait in a shared queue.
 import { itemsOf, sampleFrom } from "../engine/collections.js";
-import { type Constraint, flag, hasFlag, type Task, type WorkerState } from "../engine/model.js";
+import type { WorkerState } from "../engine/model.js";
+import { type Constraint, hasFlag, type Task } from "../engine/model.js";
 import { type EngineState, randomBelow } from "../engine/state.js";
+import { flag } from "../engine/task-flags.js";
 import { isRunning, validWorkers } from "../engine/valid-workers.js";
 import { startUs, staysWithInputs, workerBacklog } from "./cost.js";
 import { sendingUs } from "./estimates.js";

@@ -1,7 +1,8 @@
 // The cost function shared by placement and work stealing: the estimated time until a task would start on a
 // worker. A worker's "window" holds the tasks already sent to it, and its "local queue" holds the tasks
 // that wait for it in the scheduler.
-import type { Load, Task, Usage, WorkerState } from "../engine/model.js";
+import type { Load, Usage } from "../engine/load.js";
+import type { Task, WorkerState } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
 import { durationUs, hasDuration, transferUs } from "./estimates.js";
 import { peek } from "./ready-queue.js";

@@ -1,9 +1,11 @@
 // Estimates a task's duration, memory use and input transfer time. As in Dask, durations are moving
 // averages per key prefix.
 import { firstItem, has, itemsOf, sizeOf } from "../engine/collections.js";
-import { flag, hasFlag, type Task, type TaskPrefix, type WorkerState } from "../engine/model.js";
+import type { WorkerState } from "../engine/model.js";
+import { hasFlag, type Task, type TaskPrefix } from "../engine/model.js";
 import { Slab } from "../engine/run-specs.js";
 import type { EngineState } from "../engine/state.js";
+import { flag } from "../engine/task-flags.js";
 import { coreLimits } from "../limits.js";
 import { policyLimits } from "./limits.js";
 

@@ -2,7 +2,8 @@
 // least loaded is found without a scan. Bucket 0 holds idle workers, and bucket n those whose prefetch
 // window (window.ts) is up to n/16 full. Corresponds to Dask's idle and saturated sets.
 import { getOrInsert } from "@acme/runtime/values";
-import { type Constraint, loadBuckets, WorkerBuckets, type WorkerState } from "../engine/model.js";
+import type { WorkerState } from "../engine/model.js";
+import { type Constraint, loadBuckets, WorkerBuckets } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
 import { isRunning, validWorkers } from "../engine/valid-workers.js";
 import { policyLimits } from "./limits.js";

@@ -21,19 +21,19 @@ import { dispatch } from "../engine/dispatch.js";
 import { pinnedWorker } from "../engine/failed-transfers.js";
 import { formerWorker } from "../engine/former-runs.js";
 import { placeSuspects, queueForOwnWorker } from "../engine/interrupted.js";
+import type { WorkerState } from "../engine/model.js";
 import {
   byPriority,
   type Constraint,
-  flag,
   hasFlag,
   isNative,
   type ReadyQueue,
   type Task,
-  type WorkerState,
 } from "../engine/model.js";
 import { isReserved } from "../engine/reserved-tasks.js";
 import { watchUnsatisfied } from "../engine/restrictions.js";
 import type { EngineState } from "../engine/state.js";
+import { flag } from "../engine/task-flags.js";
 import { enterState, recommend } from "../engine/task-states.js";
 import { runTransitions } from "../engine/transitions.js";
 import type { Turn } from "../engine/turn.js";

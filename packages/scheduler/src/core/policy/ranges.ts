@@ -2,8 +2,9 @@
 // results feed the same later task (their join). This avoids transferring the results. Dask calls it
 // co-assignment.
 import { firstItem, itemsOf, sizeOf } from "../engine/collections.js";
-import { stateCode, type Task, type WorkerState } from "../engine/model.js";
+import type { Task, WorkerState } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
+import { stateCode } from "../engine/task-flags.js";
 import { validWorkers } from "../engine/valid-workers.js";
 import { durationUs, hasDuration } from "./estimates.js";
 import { policyLimits } from "./limits.js";

@@ -2,13 +2,8 @@
 // for any worker, and a local queue for each worker that some of them wait for. A queue has one heap per
 // user priority. Removal is lazy: stale entries are skipped, and a mostly stale queue is rebuilt.
 import { heapPop, heapPush, PriorityHeap } from "../engine/collections.js";
-import {
-  byPriority,
-  type PriorityLevel,
-  ReadyQueue,
-  type Task,
-  type WorkerState,
-} from "../engine/model.js";
+import type { WorkerState } from "../engine/model.js";
+import { byPriority, type PriorityLevel, ReadyQueue, type Task } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
 
 // A task that was given another priority leaves its old entry behind.

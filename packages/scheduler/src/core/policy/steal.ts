@@ -4,17 +4,12 @@
 // task that was already sent (in the worker's "window") stays until that worker agrees.
 import { rotate } from "../engine/collections.js";
 import { hasPinnedInput } from "../engine/failed-transfers.js";
-import {
-  flag,
-  hasFlag,
-  Load,
-  type Processing,
-  type ReadyQueue,
-  type Task,
-  type WorkerState,
-} from "../engine/model.js";
+import { Load } from "../engine/load.js";
+import type { WorkerState } from "../engine/model.js";
+import { hasFlag, type Processing, type ReadyQueue, type Task } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
 import { requestSteal } from "../engine/steal-requests.js";
+import { flag } from "../engine/task-flags.js";
 import { type Turn, wakeBy } from "../engine/turn.js";
 import { mayRunOn } from "../engine/valid-workers.js";
 import {

@@ -1,19 +1,18 @@
 // The prefetch window limits the work that is sent to a worker in advance, by time, task count and bytes. A
 // worker's threads share one window, and each resource has its own. Dask counts only threads, so it sends
 // eight GPU tasks to a worker with eight threads and a single GPU.
+
+import { type Demand, Load, Usage } from "../engine/load.js";
+import type { WorkerState } from "../engine/model.js";
 import {
   byPriority,
   type Constraint,
-  type Demand,
-  flag,
   hasFlag,
-  Load,
   type Processing,
   type Task,
-  Usage,
-  type WorkerState,
 } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
+import { flag } from "../engine/task-flags.js";
 import {
   downstreamUs,
   durationUs,

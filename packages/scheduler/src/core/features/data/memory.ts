@@ -5,15 +5,11 @@
 import { type ClientId, clientId } from "@acme/protocol";
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import { itemsOf, sizeOf } from "../../engine/collections.js";
-import {
-  flag,
-  hasFlag,
-  type Task,
-  type UnmanagedMemory,
-  type WorkerState,
-} from "../../engine/model.js";
+import type { UnmanagedMemory, WorkerState } from "../../engine/model.js";
+import { hasFlag, type Task } from "../../engine/model.js";
 import { isOriginal, removeReplica } from "../../engine/replicas.js";
 import type { EngineState } from "../../engine/state.js";
+import { flag } from "../../engine/task-flags.js";
 import { isActive } from "../../engine/task-states.js";
 import {
   newStimulusId,

@@ -6,7 +6,7 @@ import { Turn } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import { newOutbox } from "../../outbox.js";
 import { failures, parseDisplayedKey, taskDetails, workerDetails } from "../../view.js";
-import type { SchedulerState } from "../table.js";
+import type { SchedulerState } from "../scheduler-state.js";
 import { recordFailure } from "./failures.js";
 import { graphView } from "./graph-view.js";
 

@@ -3,9 +3,11 @@
 // snapshot. Programs must not depend on the wording.
 import { LongValue, type TaskKey, type WireKey, wireKey } from "@acme/protocol";
 import { itemsOf, sizeOf } from "../../engine/collections.js";
-import { flag, hasFlag, type Task, type WorkerState } from "../../engine/model.js";
+import type { WorkerState } from "../../engine/model.js";
+import { hasFlag, type Task } from "../../engine/model.js";
 import { describeConstraint, expectedWorkers } from "../../engine/restrictions.js";
 import { type EngineState, storyEntries } from "../../engine/state.js";
+import { flag } from "../../engine/task-flags.js";
 import {
   isRunning,
   matchesWorkerNames,

@@ -2,7 +2,8 @@
 // individually. For maps, the reported calls count instead of the tasks.
 import { isInternalKey, mapOfKey } from "@acme/protocol";
 import type { FunctionOutcome } from "@acme/protocol/dashboard";
-import type { Task, TaskStateName } from "../../engine/model.js";
+import type { Task } from "../../engine/model.js";
+import type { TaskStateName } from "../../engine/task-flags.js";
 import type { TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 

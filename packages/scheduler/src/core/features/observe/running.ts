@@ -2,8 +2,9 @@
 // heartbeats.
 import { callsOfKey, mapOfKey } from "@acme/protocol";
 import type { LongRun } from "@acme/protocol/dashboard";
-import { stateCode, type Task, type TaskPrefix } from "../../engine/model.js";
+import type { Task, TaskPrefix } from "../../engine/model.js";
 import type { EngineState } from "../../engine/state.js";
+import { stateCode } from "../../engine/task-flags.js";
 import { coreLimits } from "../../limits.js";
 import { pythonStr } from "../waiting.js";
 import { type Activities, inputsOfCall } from "./activities.js";

@@ -10,7 +10,8 @@ import { Turn } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import { newOutbox } from "../../outbox.js";
 import { ensureOpenWorkers } from "../../policy/open-workers.js";
-import { newState, type SchedulerState } from "../table.js";
+import type { SchedulerState } from "../scheduler-state.js";
+import { newState } from "../table.js";
 import { compactIfFull, endLanes, recordBars } from "./timeline.js";
 import { keyOfBar, type TimelineView, timelineSince, timelineView } from "./timeline-view.js";
 

@@ -40,7 +40,7 @@ export function leastBusy(
   request: PythonAssignment,
 ): WorkerState | null {
   const { workers } = pythonRequests;
-  const daskVersion = request.task.type === "unfold" ? request.task.dask : null;
+  const daskVersion = request.task.type === "materialize" ? request.task.dask : null;
   const sameVersionWorkers = daskVersion === null ? undefined : workers.get(daskVersion);
   const assignments = groupByAssignee(pythonRequests);
   const sameVersionBest =
@@ -107,7 +107,7 @@ export function isTooLarge(pythonRequests: Candidates, request: PythonAssignment
 }
 
 export const requestBytes = ({ task, withBuffers }: PythonAssignment): number =>
-  task.type === "unfold" ? graphBytes(task.message, withBuffers) : 0;
+  task.type === "materialize" ? graphBytes(task.message, withBuffers) : 0;
 
 /** Returns the bytes sent to materialize a graph. Large buffers count only with `withBuffers`. */
 export function graphBytes({ expr_ser }: UpdateGraph, withBuffers = false): number {

@@ -1,13 +1,13 @@
 // Which language a task of a Python client is for, and what it asks for beyond that.
 
-import type { TaskKey, UnfoldedGraph } from "@acme/protocol";
+import type { MaterializedGraph, TaskKey } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { planPythonGraph } from "./python-graphs.js";
 
 function constraintFor(resources: Record<string, number> | null, javascript = false) {
   const asked =
     resources === null ? [] : [["resources", new Map(Object.entries(resources))] as const];
-  const graph: UnfoldedGraph = {
+  const graph: MaterializedGraph = {
     keys: ["t" as TaskKey],
     externals: [],
     rows: null,

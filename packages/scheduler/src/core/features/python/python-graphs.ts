@@ -1,14 +1,14 @@
-// Sends Dask clients' graphs to Python to be materialized ("unfolded"), and applies the result. Annotations
+// Sends Dask clients' graphs to Python to be materialized, and applies the result. Annotations
 // become constraints, priorities and retries, as in Dask's _apply_annotations, while run specs stay opaque.
 // python-work.ts chooses the Python process.
 import {
   type ConstraintSpec,
   fieldLimits,
   lostInputsReason,
+  type MaterializedGraph,
   plainNumbers,
   type TaskKey,
   taskKey,
-  type UnfoldedGraph,
   type WireKey,
   workerNameOf,
 } from "@acme/protocol";
@@ -16,15 +16,11 @@ import { applyPlan, rejectGraph } from "../../engine/apply-graph.js";
 import { undesire } from "../../engine/desires.js";
 import { lostTasks } from "../../engine/graph-order.js";
 import { submittedBy } from "../../engine/graph-plan.js";
-import {
-  type ClientState,
-  ensureExtras,
-  flag,
-  type GraphPlan,
-  type Task,
-} from "../../engine/model.js";
+import type { ClientState, GraphPlan } from "../../engine/model.js";
+import { ensureExtras, type Task } from "../../engine/model.js";
 import { PickledSpecs } from "../../engine/run-specs.js";
 import type { EngineState } from "../../engine/state.js";
+import { flag } from "../../engine/task-flags.js";
 import { runTransitions } from "../../engine/transitions.js";
 import { log, newStimulusId, sendToClient, type TurnWith } from "../../engine/turn.js";
 import type { Annotations, Materialized, MaterializeFailure, UpdateGraph } from "../../events.js";
@@ -37,14 +33,14 @@ type Turn = TurnWith<{ pythonRequests: PythonRequests }>;
 
 /** Applies a Dask graph if it is already materialized. Otherwise sends it to Python, and waits. */
 export function receivePythonGraph(turn: Turn, client: ClientState, message: UpdateGraph): void {
-  if (message.unfolded !== undefined) {
-    applyPythonGraph(turn, client, message, message.unfolded);
+  if (message.materialized !== undefined) {
+    applyPythonGraph(turn, client, message, message.materialized);
     return;
   }
   const { id, dask } = client;
   const batched = queuedGraphsAfter(client, message);
   const pythonRequestId = beginPythonRequest(turn, {
-    type: "unfold",
+    type: "materialize",
     client: id,
     message,
     batched,
@@ -60,7 +56,7 @@ function queuedGraphsAfter({ pending }: ClientState, first: UpdateGraph): Update
   for (const work of pending.slice(0, coreLimits.batchLookahead)) {
     if (work.type !== "message" || work.message.op !== "update-graph") continue;
     const message: UpdateGraph = work.message;
-    if (message.expr_ser === undefined || message.unfolded !== undefined) continue;
+    if (message.expr_ser === undefined || message.materialized !== undefined) continue;
     bytes += graphBytes(message);
     if (bytes > coreLimits.smallGraphBytes || message.isSuspicious) break;
     batched.push(message);
@@ -77,7 +73,7 @@ export function abandonMaterialize(turn: Turn, { pending: [head] }: ClientState)
 export function onMaterialized(
   turn: Turn,
   pythonRequestId: number,
-  { client: id, message, batched }: Extract<PythonWork, { type: "unfold" }>,
+  { client: id, message, batched }: Extract<PythonWork, { type: "materialize" }>,
   [graph, ...batchedResults]: readonly [Materialized, ...Materialized[]],
 ): void {
   const client = turn.state.clients.get(id);
@@ -86,7 +82,7 @@ export function onMaterialized(
   client.pending.shift();
   newStimulusId(turn, "update-graph");
   applyPythonGraph(turn, client, message, graph);
-  for (const [at, other] of batched.entries()) other.unfolded = batchedResults[at];
+  for (const [at, other] of batched.entries()) other.materialized = batchedResults[at];
   turn.state.backlog.add(client);
 }
 
@@ -130,7 +126,7 @@ function applyPythonGraph(
 
 /** Returns the key of a JavaScript task that was submitted as an actor, which is unsupported. */
 function findJsActor(
-  { keys, javascript }: UnfoldedGraph,
+  { keys, javascript }: MaterializedGraph,
   { actors }: UpdateGraph,
   desiredKeys: ReadonlySet<TaskKey>,
 ): TaskKey | undefined {
@@ -145,7 +141,7 @@ function findJsActor(
  */
 function markDesired(
   { tasks }: EngineState,
-  graph: UnfoldedGraph,
+  graph: MaterializedGraph,
   desiredKeys: ReadonlySet<TaskKey>,
 ): Uint8Array | null {
   const { keys } = graph;
@@ -220,7 +216,7 @@ const defaultSettings: TaskSettings = {
 
 /** Converts a materialized Dask graph to a `GraphPlan`, from which engine/apply-graph.ts creates the tasks. */
 export function planPythonGraph(
-  graph: UnfoldedGraph,
+  graph: MaterializedGraph,
   isDesired: Uint8Array,
   { actors, submitting_task, user_priority }: GraphOptions,
 ): GraphPlan {
@@ -265,7 +261,7 @@ export function planPythonGraph(
 
 /** Returns a function that links a task to its run spec, given its index in the graph. */
 function specAssigner(
-  { slabs }: UnfoldedGraph,
+  { slabs }: MaterializedGraph,
   specs: readonly PickledSpecs[],
 ): (task: Task, index: number) => void {
   const starts: number[] = [];

@@ -8,7 +8,8 @@ import { validate } from "../../engine/validate.js";
 import { coreLimits, type PythonSettings } from "../../limits.js";
 import { newOutbox, type Outbox } from "../../outbox.js";
 import { hasWork, idleSince } from "../../view.js";
-import { newState, type SchedulerState } from "../table.js";
+import type { SchedulerState } from "../scheduler-state.js";
+import { newState } from "../table.js";
 import { adaptiveTarget } from "../workers/adaptive.js";
 
 class World {
@@ -178,7 +179,7 @@ it("cancels materialization when the client leaves", () => {
   expect(hasWork(world.state)).toBe(false);
 });
 
-/** The first of these graphs is being unfolded; the length of each tells it from the others. */
+/** The first of these graphs is being materialized; the length of each tells it from the others. */
 function withGraphs(...sizes: number[]) {
   const world = new World({ helper: null, isHelperFirst: false });
   world.worker(2, "2026.8.0");
@@ -189,7 +190,7 @@ function withGraphs(...sizes: number[]) {
 
 const sent = ({ pythonRequests }: Outbox) =>
   pythonRequests
-    .flatMap(({ task }) => (task.type === "unfold" ? [task.message, ...task.batched] : []))
+    .flatMap(({ task }) => (task.type === "materialize" ? [task.message, ...task.batched] : []))
     .map(({ expr_ser }) => expr_ser?.frames[0]?.length);
 
 const refused = (pythonRequestId: number, ...errors: string[]) => {

@@ -157,9 +157,9 @@ export function pythonRequestFailed(
     resetHelper(turn.state.pythonRequests.helper);
   } else request.failed.add(assignee);
   const name = assignee === helper ? turn.state.pythonRequests.helper?.name : assignee.address;
-  const action = task.type === "unfold" ? "materialize a graph" : "plan a shuffle";
+  const action = task.type === "materialize" ? "materialize a graph" : "plan a shuffle";
   const text = `${name} could not ${action}: ${message}`;
-  const client = task.type === "unfold" ? { client: task.client } : {};
+  const client = task.type === "materialize" ? { client: task.client } : {};
   log(turn, { level: "warn", event: `${task.type}-failed`, text, ...client });
   if (!assign(turn, request)) markWaiting(turn, request);
 }
@@ -193,7 +193,7 @@ export function retryOnWorker(turn: Turn, id: number, outcome: Materialized): bo
 /** Removes the batched graphs from a request, and returns them. */
 function unbatch(request: PythonRequest): readonly UpdateGraph[] {
   const { task } = request;
-  if (task.type !== "unfold") return [];
+  if (task.type !== "materialize") return [];
   request.task = { ...task, batched: [] };
   return task.batched;
 }
@@ -313,7 +313,7 @@ function waitDeadline(turn: Turn, request: PythonRequest): number {
   if (request.giveUpAtMs === Number.POSITIVE_INFINITY) {
     request.giveUpAtMs = turn.nowMs + coreLimits.pythonRequestWaitMs;
     const text = `a Python client's graph is waiting. ${failureReason(turn, request)}`;
-    log(turn, { level: "warn", event: "unfold-waits", text });
+    log(turn, { level: "warn", event: "materialize-waits", text });
   }
   // Check earlier if the helper is due to be retried before the deadline.
   const willRetryHelper =
@@ -336,7 +336,9 @@ const failureCount = ({ failed, helperFailures }: PythonRequest): number =>
   failed.size + helperFailures;
 
 const mayUseHelper = ({ task, helperFailures, helperProblem }: PythonRequest): boolean =>
-  task.type === "unfold" && helperProblem === null && helperFailures < coreLimits.helperAttempts;
+  task.type === "materialize" &&
+  helperProblem === null &&
+  helperFailures < coreLimits.helperAttempts;
 
 /** Assigns a request to the best available process. Returns false if there is none at present. */
 function assign(turn: Turn, request: PythonRequest): boolean {
@@ -375,7 +377,7 @@ function assignTo(turn: Turn, request: PythonRequest, assignee: WorkerState | ty
 /** Checks whether the helper can take a request. Requests its Dask version if that is unknown. */
 function canHelperTake(turn: Turn, request: PythonRequest): boolean {
   const helperState = turn.state.pythonRequests.helper;
-  if (helperState === null || request.task.type !== "unfold" || !mayUseHelper(request))
+  if (helperState === null || request.task.type !== "materialize" || !mayUseHelper(request))
     return false;
   if (helperState.dask === null) {
     queryHelperVersion(turn);

@@ -4,14 +4,10 @@
 // _restart_shuffle in Dask's shuffle plugin.
 import { taskKey, type WorkerAddress } from "@acme/protocol";
 import { itemsOf, sizeOf } from "../../engine/collections.js";
-import {
-  flag,
-  hasFlag,
-  type Task,
-  type TaskStateName,
-  type WorkerState,
-} from "../../engine/model.js";
+import type { WorkerState } from "../../engine/model.js";
+import { hasFlag, type Task } from "../../engine/model.js";
 import { setRestrictions } from "../../engine/restrictions.js";
+import { flag, type TaskStateName } from "../../engine/task-flags.js";
 import { isNeeded, recommend } from "../../engine/task-states.js";
 import { runTransitions } from "../../engine/transitions.js";
 import {

@@ -2,7 +2,7 @@
 // by the jobs that they belong to.
 import { expect, it } from "vitest";
 import { play } from "../../../scenarios/run.js";
-import type { SchedulerState } from "../table.js";
+import type { SchedulerState } from "../scheduler-state.js";
 import { adaptiveTarget, workersToClose } from "./adaptive.js";
 
 function after(...commands: string[]): SchedulerState {

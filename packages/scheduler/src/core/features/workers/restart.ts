@@ -1,6 +1,7 @@
 // Restart: all tasks are forgotten, every worker process is replaced through its nanny (or told to
 // close, if it has none), and the answer waits until they are back. Corresponds to dask's restart
 // and restart_workers.
+
 import { undesire } from "../../engine/desires.js";
 import type { ClientState, WorkerState } from "../../engine/model.js";
 import { recommend } from "../../engine/task-states.js";

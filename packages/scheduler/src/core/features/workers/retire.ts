@@ -1,7 +1,10 @@
 // Handles Dask's retire_workers request, which shuts workers down gracefully and replies when they have
 // left.
-import { flag, hasFlag, type WorkerState } from "../../engine/model.js";
+
+import type { WorkerState } from "../../engine/model.js";
+import { hasFlag } from "../../engine/model.js";
 import { requestSteal } from "../../engine/steal-requests.js";
+import { flag } from "../../engine/task-flags.js";
 import { publishEvent, rejectRequest, reply, type TurnWith } from "../../engine/turn.js";
 import { resolveWorkers } from "../../engine/valid-workers.js";
 import { beginRetirement } from "../../engine/workers.js";

@@ -3,9 +3,9 @@
 import { encodeMessage } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { PythonError } from "../errors.js";
+import { PythonHelper } from "../processes/materializing-process.js";
 import { AnswerReader, encodePiecesHeader, splitPieces } from "../processes/python-child.js";
-import { PythonHelper } from "../processes/unfolding-process.js";
-import { UnfoldedReader } from "./unfolded-graph.js";
+import { MaterializedReader } from "./materialized-graph.js";
 
 const joined = (pieces: Uint8Array[]): Uint8Array =>
   Buffer.concat([encodePiecesHeader(pieces), ...pieces]);
@@ -39,7 +39,7 @@ const second = joined([
 ]);
 
 it("puts the answers about a graph together", () => {
-  const reader = new UnfoldedReader();
+  const reader = new MaterializedReader();
   expect(reader.take(first)).toEqual({ token: 7 });
   const graph = reader.take(second);
   expect(graph).toMatchObject({ keys: ["a", expect.any(String), "c"], externals: ["x"] });
@@ -55,7 +55,7 @@ it("puts the answers about a graph together", () => {
 it("passes on the exception that a user's code raised", () => {
   const exception = Buffer.from("pickle");
   const answer = joined([packed({ error: "ValueError: no", exception, traceback: null })]);
-  expect(new UnfoldedReader().take(answer)).toMatchObject({
+  expect(new MaterializedReader().take(answer)).toMatchObject({
     error: "ValueError: no",
     traceback: null,
   });
@@ -63,7 +63,7 @@ it("passes on the exception that a user's code raised", () => {
 
 it("refuses truncated or fabricated answers", () => {
   for (let length = 0; length < first.length; length++) {
-    expect(() => new UnfoldedReader().take(first.subarray(0, length))).toThrow(PythonError);
+    expect(() => new MaterializedReader().take(first.subarray(0, length))).toThrow(PythonError);
   }
   const made = [
     [columns, packed({ done: true }), toUint32Array(0, 9), Buffer.from("aa")],
@@ -78,7 +78,7 @@ it("refuses truncated or fabricated answers", () => {
     [packed({ gone: true })],
   ];
   for (const pieces of made) {
-    expect(() => new UnfoldedReader().take(joined(pieces))).toThrow(PythonError);
+    expect(() => new MaterializedReader().take(joined(pieces))).toThrow(PythonError);
   }
   const many = Buffer.alloc(4);
   many.writeUInt32LE(2 ** 31);

@@ -1,20 +1,20 @@
-// Parses the answers of materialize.py into an unfolded (materialized) Dask graph. The graph has columns
+// Parses the answers of materialize.py into a materialized Dask graph. The graph has columns
 // with an entry per task, and slabs: blocks of run specs, which stay pickled.
 import {
   decodeMessage,
   isAcmeError,
+  type MaterializedGraph,
   Pickled,
   patchBytes,
   type SpecSlab,
   taskKey,
-  type UnfoldedGraph,
   type WireKey,
 } from "@acme/protocol";
 import { PythonError } from "../errors.js";
 import { splitPieces } from "../processes/python-child.js";
 
-/** The exception that Python raised while unfolding, as text and pickled for the client. */
-export interface UnfoldFailure {
+/** The exception that Python raised while materializing, as text and pickled for the client. */
+export interface PythonGraphFailure {
   readonly error: string;
   readonly exception: Uint8Array;
   readonly traceback: Uint8Array | null;
@@ -29,11 +29,12 @@ export interface MissingBuffers {
   readonly lacks: true;
 }
 
-type ParsedReply = UnfoldedGraph | UnfoldFailure | MissingBuffers | { readonly token: number };
+type ParsedReply =
+  MaterializedGraph | PythonGraphFailure | MissingBuffers | { readonly token: number };
 
 /** Collects the answers about one graph. */
-export class UnfoldedReader {
-  #columns: Omit<UnfoldedGraph, "slabs"> | undefined;
+export class MaterializedReader {
+  #columns: Omit<MaterializedGraph, "slabs"> | undefined;
   #token = 0;
   #taskCount = 0;
   readonly #slabs: SpecSlab[] = [];
@@ -121,7 +122,7 @@ export class UnfoldedReader {
   }
 }
 
-function readColumns(firstDocument: Document): Omit<UnfoldedGraph, "slabs"> {
+function readColumns(firstDocument: Document): Omit<MaterializedGraph, "slabs"> {
   const keys = (firstDocument.get("keys") as WireKey[]).map((key) => taskKey(key));
   const externals = (firstDocument.get("external") as WireKey[]).map((key) => taskKey(key));
   const offsets = readColumn(
@@ -194,7 +195,7 @@ function decodeDocument(bytes: Uint8Array | undefined, keepsFloats = false): Doc
   throw malformedError("a piece of it is not a map");
 }
 
-function readFailure(source: Document): UnfoldFailure {
+function readFailure(source: Document): PythonGraphFailure {
   const exception = source.get("exception");
   const traceback = source.get("traceback");
   if (!(exception instanceof Uint8Array))

@@ -1,7 +1,7 @@
-// Rebuilds the parts of a cluster that another process has detached. It reconnects to the scheduler, and
+// Rebuilds the setup of a cluster that another process has detached. It reconnects to the scheduler, and
 // adopts the active jobs that were saved or that have the cluster's tag.
 import { type ClusterDirectory, openClusterDirectory } from "@acme/credentials";
-import type { AdoptedJobs, ClusterParts } from "./cluster-parts.js";
+import type { AdoptedJobs, ClusterSetup } from "./cluster-setup.js";
 import { slotName } from "./core/index.js";
 import type { BatchDriver, BatchSystem, JobRef } from "./drivers/driver.js";
 import { drivers } from "./drivers/drivers.js";
@@ -23,18 +23,18 @@ import { QueuePoll } from "./shell/queue-poll.js";
 import { Watchdog } from "./shell/watchdog.js";
 
 /** @throws DetachError, SchedulerJobError, SchedulerAwayError; the errors of `openClusterDirectory` */
-export async function attachParts(
+export async function attachedSetup(
   system: BatchSystem,
   contact: ClusterContact | string,
-): Promise<ClusterParts> {
+): Promise<ClusterSetup> {
   const directory = openClusterDirectory(typeof contact === "string" ? contact : contact.folder);
   const marker =
     typeof contact === "string" ? findStateFile(directory.folder) : stateFilePath(contact);
   const claim = claimCluster(marker);
   try {
-    const parts = await restoreParts(system, claim.saved, directory);
+    const setup = await restoreParts(system, claim.saved, directory);
     claim.commit();
-    return parts;
+    return setup;
   } catch (error) {
     claim.restore();
     throw error;
@@ -45,7 +45,7 @@ async function restoreParts(
   system: BatchSystem,
   saved: SavedCluster,
   directory: ClusterDirectory,
-): Promise<ClusterParts> {
+): Promise<ClusterSetup> {
   const { contact, job, script, ownLogs, options } = saved;
   const { tag } = contact;
   if (contact.system !== system) {
@@ -87,7 +87,7 @@ async function restoreParts(
   }
 }
 
-/** Returns the parts for submitting the next scheduler job. Null if an older version detached the cluster. */
+/** Returns the setup for submitting the next scheduler job. Null if an older version detached the cluster. */
 function nextSchedulerParts(
   { nextScheduler, options }: SavedCluster,
   baseParts: Omit<SchedulerJobParts, "script" | "job" | "startMs" | "onWaiting">,

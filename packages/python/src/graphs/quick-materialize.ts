@@ -1,13 +1,13 @@
-// A fast path that unfolds (materializes) the single-task graph of Python's `client.submit` without Python.
+// A fast path that materializes the single-task graph of Python's `client.submit` without Python.
 // It cuts the task out of the pickle, and reads its key and dependencies without executing anything. Any
 // other layout is left to Python.
 import {
   isAcmeError,
+  type MaterializedGraph,
   Pickled,
   Serialized,
   type TaskKey,
   taskKey,
-  type UnfoldedGraph,
   WholeFloat,
 } from "@acme/protocol";
 import { pythonLimits } from "../limits.js";
@@ -24,7 +24,7 @@ import { readPickle } from "../pickle/read-pickle.js";
 import { writePickle } from "../pickle/write-pickle.js";
 import { programFunction } from "../python-programs.js";
 import { nodeToTaskKey } from "../specs/run-spec.js";
-import type { FoldedGraph } from "./materialize-request.js";
+import type { PickledGraph } from "./materialize-request.js";
 
 /** PROTO 5 and FRAME, whose length follows. */
 const head = Uint8Array.of(0x80, 5, 0x95);
@@ -41,15 +41,15 @@ const suffixBytes = 43;
 const stateLength = 9;
 const keyField = 7;
 
-/** A graph that was unfolded without Python. */
+/** A graph that was materialized without Python. */
 export interface QuickGraph {
-  readonly graph: UnfoldedGraph;
+  readonly graph: MaterializedGraph;
   /** The globals that Python imports to unpickle the task, as `module:name`. */
   readonly names: ReadonlySet<string>;
 }
 
-/** @returns null if only Python can unfold it */
-export function quickUnfold(graph: FoldedGraph): QuickGraph | null {
+/** @returns null if only Python ca materialize it */
+export function quickMaterialize(graph: PickledGraph): QuickGraph | null {
   const { expr_ser: pickled, keys } = graph;
   if (!(pickled instanceof Serialized) || keys.length !== 1) return null;
   const [pickle, ...buffers] = pickled.frames;
@@ -128,7 +128,7 @@ function singleTaskGraph(
   { key, dependencies, isProducer }: TaskInfo,
   spec: Pickled,
   annotations: ReadonlyMap<string, unknown>,
-): UnfoldedGraph {
+): MaterializedGraph {
   const bytes = spec.headerBytes;
   const buffers = spec.frames.length === 0 ? null : new Map([[0, spec.frames]]);
   const indices = Uint32Array.from(dependencies, (_, i) => i + 1);

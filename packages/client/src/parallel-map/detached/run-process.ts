@@ -1,10 +1,10 @@
-// Helpers for the processes of a detached run that submit jobs: the `JobKeeper` settings that they pass to
+// Helpers for the processes of a detached run that submit jobs: the `RunProcess` settings that they pass to
 // clusters, and logging.
 
 import { appendFileSync } from "node:fs";
 import { laterStarts, startsFolder } from "@acme/calls";
 import { standardError } from "@acme/runtime";
-import type { JobKeeper } from "../../kept-cluster.js";
+import type { RunProcess } from "../../kept-cluster.js";
 import {
   coordinatorLogPath,
   coordinatorProgram,
@@ -37,21 +37,21 @@ export const launcherArgs = ({ kept }: DetachRequest): string[] => [
 /** Returns the settings that all jobs of a run share, whichever process submits them. */
 export const commonJobSettings = (
   run: DetachRequest,
-): Pick<JobKeeper, "runName" | "launcher" | "coordinatorBytes" | "earlierQuota"> => ({
+): Pick<RunProcess, "runName" | "launcher" | "coordinatorBytes" | "earlierQuota"> => ({
   runName: run.kept.name,
   launcher: run.inJob ? launcherArgs(run) : undefined,
   coordinatorBytes: run.inJob ? run.coordinatorBytes : undefined,
   earlierQuota: (cluster) => readProgress(run).demands[cluster]?.quota,
 });
 
-/** Creates the `JobKeeper` for a process that submits jobs without coordinating: the submitter or the supervisor. */
-export const createSubmitKeeper = (
+/** Creates the `RunProcess` for a process that submits jobs without coordinating: the submitter or the supervisor. */
+export const submittingProcess = (
   run: DetachRequest,
   {
     endedCalls,
     ...rest
-  }: Pick<JobKeeper, "maySubmit" | "onDemand"> & { readonly endedCalls: number },
-): JobKeeper => ({
+  }: Pick<RunProcess, "maySubmit" | "onDemand"> & { readonly endedCalls: number },
+): RunProcess => ({
   ...commonJobSettings(run),
   ...rest,
   coordinates: false,

@@ -2,16 +2,16 @@
 // folder is upgraded only when a new plan for it is accepted.
 //
 // Schema 3 added the observations of workers, and schema 4 is the same with results in packs. Schema 5 has
-// the dependencies of `core/dependency.ts`; `earlier-observations.ts` converts the others.
+// the dependencies of `core/dependency.ts`; `observations.ts` converts the others.
 import { basename, resolve } from "node:path";
 import { boundArgument, formerCodeHash } from "@acme/serialize";
-import type { Acceptance } from "../core/dependency.js";
-import { type FileEntries, type FileStamp, unknownFile } from "../core/file-versions.js";
-import type { StorageRules } from "../files/result-values.js";
-import type { RunLocation } from "./project-move.js";
-import { sessionsIn } from "./provenance.js";
-import type { RunFile } from "./run-file.js";
-import type { RunPaths } from "./run-paths.js";
+import type { Acceptance } from "../../core/dependency.js";
+import { type FileEntries, type FileStamp, unknownFile } from "../../core/file-versions.js";
+import type { StorageRules } from "../../files/result-values.js";
+import type { RunLocation } from "../project-move.js";
+import type { sessionsIn } from "../provenance.js";
+import type { RunFile } from "../run-file.js";
+import type { RunPaths } from "../run-paths.js";
 
 export const currentSchema = 5;
 
@@ -80,14 +80,22 @@ export const readEarlierAcceptances = (entries: FileEntries): Acceptance[] =>
     }),
   );
 
-/** Reads from the provenance where a run was started, if its `run.json` is too old to record that. */
-export async function originalLocation({
-  provenance,
-  folder,
-}: RunPaths): Promise<RunLocation | undefined> {
-  const [{ folder: cwd, options } = {}] = await sessionsIn(provenance);
+type Sessions = Awaited<ReturnType<typeof sessionsIn>>;
+
+/** Tells from the provenance where a run was started, if its `run.json` is too old to record that. */
+export function originalLocation(
+  { folder }: RunPaths,
+  sessions: Sessions,
+): RunLocation | undefined {
+  const [{ folder: cwd, options } = {}] = sessions;
   if (cwd === undefined) return undefined;
   return { cwd, folder: resolve(cwd, options?.outputDir ?? basename(folder)) };
+}
+
+/** Version 0.2.0 did not store the options of a detached run. Returns the flags that its command lines had. */
+export function unstoredFlags(sessions: Sessions, flags: readonly string[]): string[] {
+  const words = sessions.flatMap(({ command }) => command ?? []);
+  return flags.filter((flag) => words.some((word) => String(word).split("=")[0] === flag));
 }
 
 /** The first release stacked results as float64 by default. Runs that it started keep that type. */

@@ -1,9 +1,9 @@
-// The cluster parts that are specific to a detached run, a map that continues without the user's process.
+// The part of a cluster's setup that is specific to a detached run, a map that continues without the user's process.
 // An ordinary cluster has a watchdog that cancels its jobs when that process dies. This cluster instead
 // records its jobs, so that the next coordinator (the process that drives the run) can adopt them.
-import type { JobKeeper, KeptCluster } from "@acme/client";
+import type { KeptCluster, RunProcess } from "@acme/client";
 import { shellQuote } from "@acme/runtime/text";
-import type { DetachedParts } from "../cluster-parts.js";
+import type { DetachedSetup } from "../cluster-setup.js";
 import { slotName } from "../core/index.js";
 import type { BatchDriver } from "../drivers/driver.js";
 import type { ResolvedJob } from "../options/job-options.js";
@@ -66,37 +66,40 @@ interface DetachedQueue {
 }
 
 /** @param buildScript - builds the cluster's job script with additional directives */
-export async function detachedParts(
+export async function detachedSetup(
   { name, folder }: KeptCluster,
-  keeper: JobKeeper,
+  runProcess: RunProcess,
   { driver, commands, poll, job, startGate }: DetachedQueue,
   buildScript: (directives: readonly string[]) => string,
-): Promise<DetachedParts> {
+): Promise<DetachedSetup> {
   const records = recordedJobs(folder);
   const refs = records.map(({ ref }) => ref);
   const pendingPoll = records.length === 0 ? Promise.resolve([]) : poll.query(refs);
   // A coordinator must be able to use the existing jobs even if compute nodes cannot query the queue.
-  const statuses = await (keeper.coordinates ? pendingPoll.catch(() => undefined) : pendingPoll);
-  const takeover = planTakeover(name, keeper, records, statuses);
-  if (keeper.ownJob?.hasWorker || hasAnyStarted(name, records, statuses ?? [])) startGate?.open();
-  const ownName = keeper.ownJob?.name;
+  const statuses = await (runProcess.coordinates
+    ? pendingPoll.catch(() => undefined)
+    : pendingPoll);
+  const takeover = planTakeover(name, runProcess, records, statuses);
+  if (runProcess.ownJob?.hasWorker || hasAnyStarted(name, records, statuses ?? []))
+    startGate?.open();
+  const ownName = runProcess.ownJob?.name;
   const coordinatorJob = [...refs, ...takeover.found.map(({ ref }) => ref)].find(
     (ref) => slotName(ref) === ownName,
   );
   const dependency = coordinatorJob && driver.after?.(coordinatorJob);
   const details = {
     tag: workersTag(name),
-    mayCoordinate: keeper.launcher !== undefined,
+    mayCoordinate: runProcess.launcher !== undefined,
     isFromJob: ownName !== undefined,
   };
   const logHint =
     job.logDirectory === null ? "" : `; the output of the jobs is in ${job.logDirectory}`;
-  const outcomeJobs = new OutcomeJobs({ name: keeper.runName, folder }, driver, commands);
+  const outcomeJobs = new OutcomeJobs({ name: runProcess.runName, folder }, driver, commands);
   if (statuses !== undefined) void outcomeJobs.onListed(statuses);
   return {
     ...takeover,
     detached: { ...takeover.detached, lastEnd: takeover.detached.lastEnd + logHint },
-    keeper,
+    runProcess,
     standbyScript: buildScript(dependency ? [dependency] : []),
     submitted: (jobs, { mark, isStandby }) => {
       recordJobs(folder, jobs, { ...details, mark, after: isStandby ? ownName : undefined });

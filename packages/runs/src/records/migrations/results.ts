@@ -1,21 +1,24 @@
 // Starts to track what earlier releases did not record of their results. It counts in the state in which this
 // release first sees it, so that an upgrade neither stops a run nor computes anything.
-import { isSecret, softwareVersion, variableState } from "@acme/calls";
-import {
-  absentFile,
-  countsUnder,
-  type Evidence,
-  type FileRecord,
-  type ObservedLine,
-  type Output,
-  type ResultInfo,
-  type StoredRun,
-  snapshotOf,
-  stampOf,
-  type ValueDependency,
-  wholeRun,
-} from "@acme/runs";
-import { storedCommand } from "./stored-code.js";
+
+import type { ValueDependency } from "../../core/dependency.js";
+import { absentFile } from "../../core/file-versions.js";
+import { type ObservedLine, type Output, wholeRun } from "../../core/observed-lines.js";
+import { countsUnder } from "../../core/plan.js";
+import type { Evidence, ResultInfo } from "../../core/plan-types.js";
+import { snapshotOf } from "../../core/snapshots.js";
+import { stampOf } from "../../files/file-stamp.js";
+import type { FileRecord } from "../file-record.js";
+import type { StoredRun } from "../run-file.js";
+
+/** How this process sees the software and variables that calls depend on. */
+interface PresentState {
+  softwareVersion(path: string): string;
+  variableState(name: string): string;
+  isSecret(name: string): boolean;
+  /** Reads the hashes of the variables that `acme sbatch` has stored with its script. */
+  readScriptVariables(): Promise<Readonly<Record<string, string>> | undefined>;
+}
 
 interface EarlierRun {
   readonly storedRun: StoredRun;
@@ -31,18 +34,19 @@ interface EarlierRun {
 export async function adoptEarlierResults(
   run: EarlierRun,
   evidence: Evidence,
+  present: PresentState,
 ): Promise<ObservedLine[]> {
-  const { storedRun, record, results } = run;
+  const { record, results } = run;
   const { earlierUntil: revision, observations, cwd } = evidence;
   if (revision < 0 || record.revisions.has(revision)) return [];
   const software = [...observations.common.values()]
     .flat()
     .flatMap(([kind, path]): ValueDependency[] =>
-      kind === "software" ? [[kind, path, softwareVersion(path)]] : [],
+      kind === "software" ? [[kind, path, present.softwareVersion(path)]] : [],
     );
   const adopted = evidence.settings.filter(([kind]) => kind !== "streams");
   const settings = new Map(
-    [...adopted, ...software, ...(await scriptVariables(storedRun))].map((entry) => [
+    [...adopted, ...software, ...(await scriptVariables(present))].map((entry) => [
       entry[1],
       entry,
     ]),
@@ -59,9 +63,9 @@ export async function adoptEarlierResults(
 }
 
 /** `acme sbatch` stored its variables with the script. It did not tell an empty one from one that is not set. */
-async function scriptVariables(storedRun: StoredRun): Promise<ValueDependency[]> {
-  const command = await storedCommand(storedRun).catch(() => undefined);
-  return Object.entries(command?.script?.inherited ?? {}).map(([name, hash]) => {
+async function scriptVariables(present: PresentState): Promise<ValueDependency[]> {
+  const { isSecret, variableState, readScriptVariables } = present;
+  return Object.entries((await readScriptVariables()) ?? {}).map(([name, hash]) => {
     const isAsToday = isSecret(name) || (hash === "" && process.env[name] === "");
     return ["variable", name, isAsToday ? variableState(name) : hash];
   });

@@ -1,6 +1,6 @@
-// Whoever unfolds the graphs of the simulated Python client: it takes its time, fails, dies over a
+// Whoever materializes the graphs of the simulated Python client: it takes its time, fails, dies over a
 // graph, says that it cannot be opened, or answers when nobody waits any more.
-import type { UnfoldedGraph } from "@acme/protocol";
+import type { MaterializedGraph } from "@acme/protocol";
 import { Pickled, type TaskKey } from "@acme/protocol";
 import type { Outbox, PythonRequestOrder, SchedulerEvent } from "@acme/scheduler/core";
 import type { Task } from "./catalogue.js";
@@ -14,7 +14,7 @@ interface World {
   readonly plan: Plan;
 }
 
-export class Unfolder {
+export class Materializer {
   readonly #world: World;
   readonly #graphs: (readonly Task[])[] = [];
   /** Each scheduler counts its requests from one. */
@@ -25,7 +25,7 @@ export class Unfolder {
   }
 
   /** A graph as bytes that only this can read. */
-  fold(tasks: readonly Task[]): Uint8Array {
+  pickle(tasks: readonly Task[]): Uint8Array {
     return packNumbers(this.#graphs.push(tasks) - 1);
   }
 
@@ -55,14 +55,14 @@ export class Unfolder {
   #answer({ pythonRequestId, task }: PythonRequestOrder): SchedulerEvent {
     const { random, plan } = this.#world;
     const isCalm = plan.mood === "calm";
-    if (task.type !== "unfold") throw new Error("nobody shuffles here");
+    if (task.type !== "materialize") throw new Error("nobody shuffles here");
     if (!isCalm && random.chance(0.2))
       return { type: "python-request-failed", pythonRequestId, message: "died" };
     const opened = ({ expr_ser }: typeof task.message) => {
       if (!isCalm && random.chance(0.03)) return { error: "cannot be opened" };
       const frame = expr_ser?.frames[0] as Uint8Array;
       const tasks = this.#graphs[unpackNumbers(frame)[0] as number] as readonly Task[];
-      return unfolded(tasks, random.shuffled(tasks));
+      return materialized(tasks, random.shuffled(tasks));
     };
     // Python may not come to all of them.
     const { length } = task.batched;
@@ -73,7 +73,7 @@ export class Unfolder {
 }
 
 /** Columns in any order of the keys; ranks say in which they run. */
-function unfolded(inOrder: readonly Task[], tasks: readonly Task[]): UnfoldedGraph {
+function materialized(inOrder: readonly Task[], tasks: readonly Task[]): MaterializedGraph {
   const placeOf = new Map(tasks.map(({ key }, index) => [key, index]));
   const rankOf = new Map(inOrder.map(({ key }, rank) => [key, rank]));
   const externals: TaskKey[] = [];
@@ -109,7 +109,7 @@ function annotationsOf({ constraint, retries, priority }: Task): ReadonlyMap<str
   return new Map(Object.entries(given).filter(([, value]) => value !== undefined));
 }
 
-function specsOf(tasks: readonly Task[]): UnfoldedGraph["slabs"][number] {
+function specsOf(tasks: readonly Task[]): MaterializedGraph["slabs"][number] {
   const specs = tasks.map(({ number }) => Pickled.of(packNumbers(number)).headerBytes);
   const offsets = new Uint32Array(tasks.length + 1);
   for (const [index, spec] of specs.entries()) {

@@ -2,7 +2,7 @@
 // left to Python. That Python makes the same task of what is cut out is tested with a real one.
 import { Pickled, Serialized } from "@acme/protocol";
 import { expect, it } from "vitest";
-import { quickUnfold } from "./quick-unfold.js";
+import { quickMaterialize } from "./quick-materialize.js";
 
 /** `LLGExpr({"add-1": Task("add-1", operator.add, 1, List(TaskRef("x-2")))})` */
 const recorded = Buffer.from(
@@ -37,7 +37,7 @@ function graphOf(pickle: Uint8Array, more: object = {}) {
 }
 
 it("finds key and dependencies, and cuts out the task", () => {
-  const { graph, names } = quickUnfold(graphOf(recorded)) ?? {};
+  const { graph, names } = quickMaterialize(graphOf(recorded)) ?? {};
   expect(names).toContain("_operator:add");
   expect(names).toContain("dask._task_spec:List");
   expect(graph).toMatchObject({ keys: ["add-1"], externals: ["x-2"], annotationOf: null });
@@ -52,7 +52,7 @@ it("finds key and dependencies, and cuts out the task", () => {
 
 it("finds the imports of a function that was pickled by value", () => {
   const message = { ...graphOf(ownFunction), keys: ["f-1"] };
-  const { graph, names } = quickUnfold(message) ?? {};
+  const { graph, names } = quickMaterialize(message) ?? {};
   expect(graph).toMatchObject({ keys: ["f-1"], externals: ["x-2"] });
   expect([...(names ?? [])].filter((name) => !name.startsWith("dask"))).toEqual([
     "cloudpickle.cloudpickle:_make_function",
@@ -65,7 +65,7 @@ it("guards a task whose reading may fail, and no other", () => {
   const other = Buffer.from(ownFunction);
   other.write("ListType", other.indexOf("CodeType"), "latin1");
   const isGuarded = (pickle: Uint8Array) => {
-    const { slabs } = quickUnfold(graphOf(pickle, { keys: ["f-1"] }))!.graph;
+    const { slabs } = quickMaterialize(graphOf(pickle, { keys: ["f-1"] }))!.graph;
     return Buffer.from(slabs[0]!.bytes).includes("_acme_guard");
   };
   expect([other, ownFunction].map(isGuarded)).toEqual([true, false]);
@@ -75,18 +75,18 @@ it("reads annotations of plain values, and leaves others to Python", () => {
   const plain = Pickled.of(
     Buffer.from("80047d8c0772657472696573944b0373 2e".replace(" ", ""), "hex"),
   );
-  const graph = quickUnfold(graphOf(recorded, { annotations: plain }))?.graph;
+  const graph = quickMaterialize(graphOf(recorded, { annotations: plain }))?.graph;
   expect(graph?.annotations).toEqual([new Map([["retries", 3]])]);
   const callable = Pickled.of(Buffer.from("80047d8c0161636f730a6765746377640a732e", "hex"));
-  expect(quickUnfold(graphOf(recorded, { annotations: callable }))).toBeNull();
+  expect(quickMaterialize(graphOf(recorded, { annotations: callable }))).toBeNull();
 });
 
 it("leaves all other graphs to Python", () => {
-  expect(quickUnfold(graphOf(recorded, { keys: ["add-1", "add-2"] }))).toBeNull();
-  expect(quickUnfold(graphOf(recorded, { keys: ["other"] }))).toBeNull();
-  expect(quickUnfold(graphOf(recorded, { expr_ser: undefined }))).toBeNull();
+  expect(quickMaterialize(graphOf(recorded, { keys: ["add-1", "add-2"] }))).toBeNull();
+  expect(quickMaterialize(graphOf(recorded, { keys: ["other"] }))).toBeNull();
+  expect(quickMaterialize(graphOf(recorded, { expr_ser: undefined }))).toBeNull();
   for (let length = 0; length < recorded.length; length++) {
-    expect(quickUnfold(graphOf(recorded.subarray(0, length)))).toBeNull();
+    expect(quickMaterialize(graphOf(recorded.subarray(0, length)))).toBeNull();
   }
 });
 
@@ -94,7 +94,7 @@ it("survives a change to any byte", () => {
   for (let at = 0; at < recorded.length; at++) {
     const changed = Uint8Array.from(recorded);
     changed[at] = (changed[at] as number) ^ 0x55;
-    const quick = quickUnfold(graphOf(changed));
+    const quick = quickMaterialize(graphOf(changed));
     expect(quick === null || quick.graph.keys[0] === "add-1").toBe(true);
   }
 });
@@ -103,5 +103,5 @@ it("leaves to Python a task of a user's own class", () => {
   // The same length, so that all else stays as it was.
   const own = Buffer.from(recorded);
   own.write("mine._task_spec", own.indexOf("dask._task_spec"), "latin1");
-  expect(quickUnfold(graphOf(own))).toBeNull();
+  expect(quickMaterialize(graphOf(own))).toBeNull();
 });

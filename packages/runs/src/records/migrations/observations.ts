@@ -1,14 +1,14 @@
 // Converts the observations of schemas 3 and 4, which listed only the files that calls read and wrote. What they
 // lack is marked as unrecorded, and gets the state in which this release first sees it.
-import type { Dependency } from "../core/dependency.js";
-import { isIncidental } from "../core/file-names.js";
-import { type FileStamp, isAbsent, unknownFile } from "../core/file-versions.js";
+import type { Dependency } from "../../core/dependency.js";
+import { isIncidental } from "../../core/file-names.js";
+import { type FileStamp, isAbsent, unknownFile } from "../../core/file-versions.js";
 import {
   type AttemptLine,
   type ObservedLine,
   type Output,
   wholeRun,
-} from "../core/observed-lines.js";
+} from "../../core/observed-lines.js";
 
 /** `rewritten` means that the call changed the file afterwards, and that the version is the one it left. */
 type EarlierRead = readonly [path: string, version: FileStamp, how?: "native" | "rewritten"];

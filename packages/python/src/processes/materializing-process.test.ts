@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { pythonIn } from "./fixtures/python-in.js";
-import { PythonProcess } from "./unfolding-process.js";
+import { PythonProcess } from "./materializing-process.js";
 
 let home: string;
 let started: PythonProcess | undefined;

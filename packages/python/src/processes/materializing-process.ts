@@ -1,4 +1,4 @@
-// Manages the scheduler's Python helper process, which unfolds (materializes) Dask graphs one request at a
+// Manages the scheduler's Python helper process, which materializes Dask graphs one request at a
 // time. The helper starts on first use and is restarted if it dies, with a pause if it keeps dying.
 // It is also replaced when its modules are out of date, since Python cannot unload them.
 import { delimiter } from "node:path";
@@ -21,7 +21,7 @@ type HelperRequest = MaterializeRequest & {
 };
 
 /**
- * A Python process that unfolds graphs.
+ * A Python process that materializes graphs.
  *
  * @example
  * ```ts
@@ -77,7 +77,7 @@ export class PythonHelper {
    *
    * @param signal - when aborted, kills the process if this is its only request
    * @throws PythonError if the process exits or times out. The next request starts a new process, which
-   *   cannot continue partly unfolded graphs
+   *   cannot continue partly materialized graphs
    */
   async ask(request: HelperRequest, signal?: AbortSignal): Promise<Uint8Array> {
     for (;;) {

@@ -1,6 +1,6 @@
-// The parts from which a job-queue cluster is constructed, whether it was started or attached to. A
+// What a job-queue cluster is constructed from, whether it was started or attached to. A
 // detached run is a map that continues without the user's process, driven by a coordinator process.
-import type { JobKeeper } from "@acme/client";
+import type { RunProcess } from "@acme/client";
 import type { Security } from "@acme/comm";
 import type { JobQueueOptions } from "./cluster-options.js";
 import type { Submission } from "./core/index.js";
@@ -26,9 +26,9 @@ export interface AdoptedJobs {
   readonly refs: readonly JobRef[];
 }
 
-/** Additional parts for the clusters of a detached run. */
-export interface DetachedParts extends Takeover {
-  readonly keeper: JobKeeper;
+/** Additional setup for the clusters of a detached run. */
+export interface DetachedSetup extends Takeover {
+  readonly runProcess: RunProcess;
   /** The script of the standby job, which waits for the coordinator's job to end. */
   readonly standbyScript: string;
   /** Records submitted jobs, so that later processes can find them. */
@@ -38,7 +38,7 @@ export interface DetachedParts extends Takeover {
   readonly listed: (statuses: readonly JobStatus[]) => void;
 }
 
-export interface ClusterParts {
+export interface ClusterSetup {
   readonly driver: BatchDriver;
   readonly job: ResolvedJob;
   readonly script: string;
@@ -55,5 +55,5 @@ export interface ClusterParts {
   readonly ownLogs: string | null;
   readonly options: JobQueueOptions;
   readonly adopted: AdoptedJobs | null;
-  readonly kept?: DetachedParts | undefined;
+  readonly detached?: DetachedSetup | undefined;
 }

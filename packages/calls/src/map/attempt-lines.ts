@@ -1,0 +1,171 @@
+import {
+  type AttemptLine,
+  type Dependency,
+  type FileStamp,
+  isRead,
+  type Output,
+  rerunLimits,
+  type StaleOutput,
+  statOf,
+} from "@acme/runs/write";
+import type { FilePattern } from "../command/declared-files.js";
+import { type FileActivity, outputOf } from "../observe/file-activity.js";
+import type { Disturbance } from "../observe/overwrites/disturbance.js";
+import { ancestorsOf } from "../observe/path-uses.js";
+import type { CallRecords, ObservedFiles } from "../task-context.js";
+import { declaredOutputs, essentialOutputs } from "./call-outputs.js";
+import type { ProcessWatch } from "./process-watch.js";
+import type { SessionWatch } from "./session-watch.js";
+
+export interface WatchedCall {
+  readonly id: number;
+  /** The paths that its arguments and `needs` name. */
+  readonly paths: ReadonlySet<string>;
+  readonly makes: readonly FilePattern[];
+  readonly callArgs: readonly unknown[];
+  readonly sharedArgs: readonly unknown[];
+}
+
+/** What an attempt has done so far. */
+export interface Attempt {
+  readonly startMs: number;
+  /** The named files that have changed since the plan, and the named paths that did not exist. */
+  readonly named: ReadonlyMap<string, FileStamp | undefined>;
+  activity?: FileActivity | undefined;
+  process?: ProcessWatch | undefined;
+  records?: CallRecords | undefined;
+  disturbance?: Disturbance | undefined;
+  caches?: ObservedFiles["caches"];
+  wroteNothing?: boolean;
+}
+
+/** Writes the lines of one call's attempts. */
+export class AttemptLines {
+  readonly #session: SessionWatch;
+  readonly #call: WatchedCall;
+
+  constructor(session: SessionWatch, call: WatchedCall) {
+    this.#session = session;
+    this.#call = call;
+  }
+
+  record(
+    attempt: Attempt,
+    state: AttemptLine["state"],
+    value: unknown,
+    stale: readonly StaleOutput[] = [],
+  ): void {
+    const session = this.#session;
+    const { activity, process } = attempt;
+    if (activity !== undefined) process?.add(activity);
+    const gaps = [...(process?.gaps ?? activity?.gaps ?? [])];
+    const own = activity === undefined ? [] : [...activity.used, ...this.#namedSizes(activity)];
+    // A call that fails right after it has missed a file leaves no answer behind for later calls.
+    const last = own.findLast(([kind]) => kind === "path" || kind === "file");
+    const kept =
+      state === "failed" && last?.[2] === "absent" ? own.filter((one) => one !== last) : own;
+    const used = [
+      ...(process?.persistent.addCall(kept, this.#call.callArgs, attempt.caches) ?? own),
+    ];
+    const outputs = [
+      ...(activity?.outputs ?? []),
+      ...(process?.takeUpdated(activity?.openedForUpdate) ?? []),
+    ];
+    this.#addNamed(attempt, { used, outputs }, gaps.length > 0);
+    if (state === "succeeded")
+      this.#addProducts(attempt, { used, outputs }, { value, hasGaps: gaps.length > 0 });
+    // Only a result says which software counts, since a failed attempt may have had the wrong installation.
+    const common =
+      state === "failed"
+        ? []
+        : (process?.takeCommon(session) ?? (activity ? session.newCommonEntries(activity) : []));
+    const lists = used.length + outputs.length === 0 ? {} : session.toLists(used, outputs.length);
+    if (lists === undefined) gaps.push("a call used too many files");
+    const hasProgram = session.rules.command !== undefined || !!activity?.executed.size;
+    this.addLine(state, {
+      ...(hasProgram && own.some(([kind]) => kind === "path") && { ranPrograms: true }),
+      ...(lists ?? { used: used.slice(0, session.rules.entriesPerCall) }),
+      ...process?.takePersistent(session),
+      outputs: lists === undefined ? outputs.slice(0, session.rules.entriesPerCall) : outputs,
+      uses: process?.takeUses(session) ?? [],
+      versions: state === "succeeded" ? (process?.versions.splice(0) ?? []) : [],
+      readBack: state === "succeeded" ? (attempt.disturbance?.readBack ?? []) : [],
+      damaged: attempt.disturbance?.damaged ?? [],
+      ...{ common, gaps, stale: stale.map(({ path }) => path) },
+    });
+  }
+
+  /** Measured sizes count only in the folders that the call names, since scripts run `du .` for their logs. */
+  #namedSizes({ measured }: FileActivity): Dependency[] {
+    const { cwd } = this.#session.rules;
+    const isNamed = (folder: string) =>
+      this.#call.paths.has(folder) && !`${cwd}/`.startsWith(`${folder}/`);
+    return measured.filter(([, path]) => ancestorsOf(path).some(isNamed));
+  }
+
+  /** Adds what the call's named paths show beyond its records. */
+  #addNamed({ named }: Attempt, { used, outputs }: Lists, hasGaps: boolean): void {
+    if (named.size === 0) return;
+    const known = new Set([
+      ...used.filter(isRead).map(([, path]) => path),
+      ...outputs.map(([path]) => path),
+    ]);
+    for (const [path, stamp] of named) {
+      if (known.has(path)) continue;
+      if (stamp !== undefined) used.push(["named", path, stamp]);
+      else if (hasGaps && statOf(path) !== undefined) outputs.push(outputOf(path, "made"));
+    }
+  }
+
+  #addProducts(
+    attempt: Attempt,
+    { used, outputs }: Lists,
+    end: { value: unknown; hasGaps: boolean },
+  ): void {
+    const { makes } = this.#call;
+    if (outputs.length + makes.length === 0) return;
+    const declared = declaredOutputs(
+      makes,
+      outputs,
+      end.hasGaps ? attempt.startMs - rerunLimits.clockSkewMs : undefined,
+    );
+    const declaredPaths = new Set(declared.map(([path]) => path));
+    const userFiles = this.#session.userFilesFor(attempt.records ?? { env: process.env });
+    const others = essentialOutputs(
+      outputs.filter(([path]) => !declaredPaths.has(path)),
+      {
+        value: end.value,
+        cwd: this.#session.rules.cwd,
+        lookedAt: attempt.activity?.lookedAt ?? new Set(),
+        isTemporary: (path) => userFiles.isTemporary(path),
+      },
+    );
+    for (const entry of others) used.push(entry);
+    const known = new Set(outputs);
+    for (const output of declared) {
+      if (!known.has(output)) outputs.push(output);
+      if (output[2] !== undefined) used.push(["declared", output[0], output[2]]);
+    }
+  }
+
+  addLine(state: AttemptLine["state"], fields: Partial<AttemptLine>): void {
+    const entries = Object.entries(fields).filter(
+      ([, value]) => !Array.isArray(value) || value.length > 0,
+    );
+    if (entries.length === 0) return;
+    const { revision, cwd } = this.#session.rules;
+    this.#session.record({
+      state,
+      i: this.#call.id,
+      revision,
+      cwd,
+      t: Date.now(),
+      ...Object.fromEntries(entries),
+    });
+  }
+}
+
+interface Lists {
+  readonly used: Dependency[];
+  readonly outputs: Output[];
+}
