@@ -7,7 +7,6 @@ import {
   errorKind,
   type Failures,
   type FunctionStatus,
-  getTotals,
   type JobStatus,
   type LongRun,
   type MapStatus,
@@ -98,7 +97,7 @@ function allocateRows(neededRows: readonly number[], availableRows: number): num
 function headLines({ name, status }: Overview): string[] {
   const { workerCount, threads, busyThreads, memory, clients, timeLeftMs } = status;
   const limit = memory.limitBytes ? ` of ${formatBytes(memory.limitBytes)}` : "";
-  const { done, failed, skipped, open } = getTotals(status);
+  const { done, failed, skipped, open } = status.totals;
   const overdueText = status.longest.some((run) => run.isOverdue) ? ", overdue" : "";
   const timeLeftText =
     timeLeftMs === null ? overdueText : `, about ${formatDuration(timeLeftMs)} left`;

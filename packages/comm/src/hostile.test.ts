@@ -1,9 +1,10 @@
 // Broken, slow, hostile or half-closed peers: only that connection ends, with one clear log line.
+
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { connect as connectTcp, createServer, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
-import { encodeMessage, frameHeader, Serialized } from "@acme/protocol";
+import { encodeMessage, frameHeader, release, Serialized } from "@acme/protocol";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
 import { parseAddress } from "./address.js";
@@ -266,14 +267,14 @@ describe("slow and half-closed peers", () => {
     expect(performance.now() - started).toBeGreaterThan(400);
   });
 
-  it("sends the same handshake bytes as Dask, plus acme's field", async () => {
+  it("sends the same handshake bytes as Dask, plus acme's fields", async () => {
     const { listener } = await host();
     const socket = rawPeer(listener);
     const first = await new Promise<Buffer>((resolve) => socket.once("data", resolve));
-    expect(first.toString("hex")).toBe(
-      "40000000000000000100000000000000300000000000000084ab636f6d7072657373696f6ec0" +
-        "a6707974686f6e93030b02af7069636b6c652d70726f746f636f6c05a461636d6501",
-    );
+    const ofDask =
+      "ab636f6d7072657373696f6ec0a6707974686f6e93030b02af7069636b6c652d70726f746f636f6c05";
+    expect(first.subarray(24).toString("hex")).toMatch(new RegExp(`^85${ofDask}a461636d6501`));
+    expect(first.toString("latin1")).toMatch(new RegExp(`acme-release.${release}$`));
   });
 
   it("connecting times out if the server never sends a handshake", async () => {

@@ -1,3 +1,5 @@
+// The steps of publishing a file that differ between file systems: claiming its name, and syncing its folder.
+
 import { createReadStream } from "node:fs";
 import { crc32 } from "node:zlib";
 import { systemErrorCode } from "@acme/runtime/files";

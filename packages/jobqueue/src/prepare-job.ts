@@ -1,3 +1,5 @@
+// Resolves the options of a cluster's jobs against the configuration, and creates their log folder.
+
 import { join } from "node:path";
 import { homeFolder, loadConfig } from "@acme/config";
 import { clustersFolder } from "@acme/credentials";

@@ -98,10 +98,6 @@ export interface FunctionOutcome extends Pick<Totals, "done" | "failed"> {
   readonly map?: Pick<MapStatus, "callMs" | "hasProfile"> | undefined;
 }
 
-/** Returns the totals that every view shows, deriving them if the scheduler sent none. */
-export const getTotals = ({ totals, ended, tasks }: Status): Totals =>
-  totals ?? { done: ended.finished, failed: ended.erred, skipped: 0, open: countOpenTasks(tasks) };
-
 /** A running task, or the map call that the task is currently executing. */
 export interface LongRun {
   readonly key: string;

@@ -1,3 +1,5 @@
+// Turns what an attempt of a call has used and written into a line of the run's observations.
+
 import {
   type AttemptLine,
   type Dependency,

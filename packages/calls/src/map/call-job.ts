@@ -1,3 +1,5 @@
+// What a worker receives with the calls of a task, and where it puts their results.
+
 import type { ArrayHolder, CallLayout, RunIdentity } from "@acme/runs/write";
 import type { CallShare } from "../call-variables.js";
 import type { DeclaredFiles } from "../command/declared-files.js";

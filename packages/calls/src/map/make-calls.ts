@@ -1,3 +1,6 @@
+// The entry points through which a worker runs the calls of a map's task. Workers import this module by
+// reference, and it does not load the code that writes result files.
+
 import { copyArrayData, type ResultLayout, ResultValueError, resultArrays } from "@acme/runs/write";
 import { exportsOf } from "@acme/serialize";
 import { setCallVariables } from "../call-variables.js";

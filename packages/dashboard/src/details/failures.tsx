@@ -1,6 +1,6 @@
 // The failures view: the kinds of errors, most frequent first, and each failure with its details. Failures
 // are listed oldest first, so that new ones do not move the entry being read.
-import { errorHeadline, getTotals } from "@acme/protocol/dashboard";
+import { errorHeadline } from "@acme/protocol/dashboard";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { useAnswer, useFunctionColours } from "../shell/asking.js";
@@ -57,7 +57,7 @@ export function FailuresView({ query }: { query: URLSearchParams }) {
         of={groupByKind(allIncidents, maps)}
         chosen={kind}
         total={total}
-        skipped={getTotals(status.answer).skipped}
+        skipped={status.answer.totals.skipped}
       />
       <Panel
         title={

@@ -1,12 +1,6 @@
 // Detects problems in the cluster's status and suggests remedies, most serious first. Each piece of advice
 // links to the view with the details.
-import {
-  type Failures,
-  getTotals,
-  type History,
-  type Status,
-  type WorkerStatus,
-} from "@acme/protocol/dashboard";
+import type { Failures, History, Status, WorkerStatus } from "@acme/protocol/dashboard";
 import { countFailures, groupByKind, listIncidents } from "../details/incidents.js";
 import { bytes, clock, count, duration, number } from "../shell/formats.js";
 import { linkTo } from "../shell/views.js";
@@ -85,7 +79,7 @@ function* failures({ status, failures: failureData }: ClusterSnapshot): Generato
     ...(tasks > 0 ? [count(tasks, "task")] : []),
     ...(calls > 0 ? [count(calls, "call")] : []),
   ];
-  const skippedCount = getTotals(status).skipped;
+  const skippedCount = status.totals.skipped;
   const skippedText = skippedCount > 0 ? `, and ${number(skippedCount)} that depend on them` : "";
   yield {
     tone: "failed",

@@ -12,7 +12,8 @@ const status = {
   atMs: 5000,
   busyThreads: 8,
   tasks: { waiting: 10, queued: 4, processing: 20, "no-worker": 1, memory: 7, erred: 1 },
-  ended: { finished: 100, erred: 3 },
+  totals: { done: 100, failed: 3, skipped: 0, open: 35 },
+  outcomes: [],
   functions: [of("a", { processing: 15, queued: 4 }), of("b", { processing: 5, waiting: 10 })],
 } as Partial<Status> as Status;
 
@@ -38,7 +39,7 @@ it("divides busy threads among functions", () => {
 });
 
 it("computes no speed from one response, or across two schedulers", () => {
-  const before = { ...status, atMs: 3000, ended: { finished: 90, erred: 3 } };
+  const before = { ...status, atMs: 3000, totals: { ...status.totals, done: 90 } };
   expect(tasksPerSecond(before, status)).toBe(5);
   expect(tasksPerSecond(status, status)).toBeNull();
   expect(tasksPerSecond({ ...before, id: "other" }, status)).toBeNull();

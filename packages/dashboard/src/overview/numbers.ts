@@ -1,12 +1,6 @@
 // Computes the overview's figures from a single scheduler response, so that done, running, waiting and
 // failed always add up to the total.
-import {
-  type FunctionStatus,
-  getTotals,
-  type Status,
-  type Timeline,
-  type WorkerStatus,
-} from "@acme/protocol/dashboard";
+import type { FunctionStatus, Status, Timeline, WorkerStatus } from "@acme/protocol/dashboard";
 
 export interface Progress {
   readonly done: number;
@@ -30,7 +24,7 @@ export function unresponsiveMs({ lastSeenMs }: WorkerStatus, nowMs: number): num
 
 /** Counts all tasks since the scheduler started, including forgotten tasks. */
 export function clusterProgress(status: Status): Progress {
-  const { done, failed, open } = getTotals(status);
+  const { done, failed, open } = status.totals;
   // Workers are assigned more tasks than they have threads. The surplus counts as waiting.
   const running = Math.min(status.busyThreads, status.tasks.processing ?? 0, open);
   return { done, running, waiting: open - running, failed, all: done + failed + open };
@@ -100,7 +94,7 @@ export function pastFunctions(
 
 /** Counts the tasks and calls that have ended on this cluster, without the results that a resume found. */
 export function countRan(status: Status): number {
-  const { done, failed, reused = 0 } = getTotals(status);
+  const { done, failed, reused = 0 } = status.totals;
   return done + failed - reused;
 }
 

@@ -1,5 +1,5 @@
 // Selects and describes the finished map that the overview and the tab's title show.
-import { getTotals, type MapStatus, type Status } from "@acme/protocol/dashboard";
+import type { MapStatus, Status } from "@acme/protocol/dashboard";
 
 /**
  * Returns the latest map if the cluster is idle.
@@ -8,7 +8,7 @@ import { getTotals, type MapStatus, type Status } from "@acme/protocol/dashboard
  */
 export function endedMap(status: Status, isFinal: boolean): MapStatus | undefined {
   const [latest] = status.maps;
-  const isIdle = latest?.state !== "running" && getTotals(status).open === 0;
+  const isIdle = latest?.state !== "running" && status.totals.open === 0;
   return isFinal || isIdle ? latest : undefined;
 }
 

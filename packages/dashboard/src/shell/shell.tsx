@@ -1,5 +1,5 @@
 // The frame around all views: navigation, keyboard shortcuts, connection status and the page title.
-import { getTotals, type Status } from "@acme/protocol/dashboard";
+import type { Status } from "@acme/protocol/dashboard";
 import { Component, type ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type QueryState, useAnswer, useFunctionColours, useQueryClient } from "./asking.js";
@@ -145,7 +145,7 @@ function useShortcuts({ views, help, close }: ShortcutHandlers): void {
 
 /** Shows the progress in the tab's title. */
 function useTitle({ answer: status, isFinal = false }: QueryState<Status>): void {
-  const { done = 0, failed = 0, open = 0 } = status === undefined ? {} : getTotals(status);
+  const { done = 0, failed = 0, open = 0 } = status === undefined ? {} : status.totals;
   const endedCount = done + failed;
   const map = status && endedMap(status, isFinal);
   const progress = open > 0 && !isFinal ? `${percent(endedCount, endedCount + open)} – ` : "";

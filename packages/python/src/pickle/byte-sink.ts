@@ -1,3 +1,5 @@
+// Collects the bytes of a pickle, and encodes its numbers, texts and byte strings.
+
 import { opcodes as op } from "./opcodes.js";
 
 /** A whole number becomes an int, every other number a float. */

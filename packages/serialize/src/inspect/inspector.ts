@@ -1,3 +1,6 @@
+// Uses V8's inspector to examine functions of this process: their location, script, captured variables and
+// bound values.
+
 import { runInThisContext } from "node:vm";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";

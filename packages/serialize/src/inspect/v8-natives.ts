@@ -1,3 +1,5 @@
+// Locates a function and reads its script through V8's intrinsics, which need no debugger.
+
 import type v8 from "node:v8";
 import { builtinModule } from "../modules/native-import.js";
 import { isNativeText } from "./builtins.js";

@@ -1,3 +1,5 @@
+// Decides how many calls go into a task, how many tasks are in flight, and how many inputs are read ahead.
+
 import { mapCoreLimits } from "./limits.js";
 import { countOpenCalls, type MapState, type Turn } from "./state.js";
 

@@ -1,3 +1,5 @@
+// Applies the ends of tasks to the map core's state: each call succeeds, fails or is queued again.
+
 import { mapCoreLimits } from "./limits.js";
 import { raiseMemory, restoreAttempts, scheduleRetry } from "./retries.js";
 import {

@@ -1,3 +1,5 @@
+// Estimates how many tasks and slots a map still needs, for a scheduler that scales its cluster.
+
 import { inFlightLimit, isPilot, isShortCall, typicalDuration } from "./batching.js";
 import { mapCoreLimits } from "./limits.js";
 import { type MapState, noRemainingTasks, type RemainingTasks, type Turn } from "./state.js";

@@ -1,3 +1,5 @@
+// Takes calls from the map core's queues and sends them as tasks, as far as `batching.ts` allows.
+
 import {
   callsPerTask,
   canSendTask,

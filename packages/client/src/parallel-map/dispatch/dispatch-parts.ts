@@ -1,3 +1,5 @@
+// What a session gives to the dispatcher of its calls.
+
 import type { MapRules } from "../core/state.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import type { RunPrinter } from "../report/run-printer.js";

@@ -1,3 +1,5 @@
+// Converts the error of a whole task to the fault that the map's core acts on.
+
 import { PythonException } from "@acme/python";
 import type { Client } from "../../client.js";
 import { KilledWorker } from "../../errors.js";

@@ -1,3 +1,5 @@
+// Gives a map's tasks their keys and options, and packs the calls that run on Dask's workers.
+
 import { type TaskKey, taskKey } from "@acme/protocol";
 import { assembleArguments } from "@acme/runs";
 import type { PackContext } from "../../graph/pack.js";

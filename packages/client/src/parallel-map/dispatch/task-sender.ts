@@ -1,3 +1,6 @@
+// Submits the tasks of a map to a scheduler, and reports their results and failures. The function is
+// serialized once per map, and finished tasks are released.
+
 import { type CallsReport, reportIn, type SentCalls } from "@acme/calls";
 import { lostInputsReason, type TaskKey, unknownKeyReason } from "@acme/protocol";
 import { PythonException } from "@acme/python";

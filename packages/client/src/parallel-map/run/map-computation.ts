@@ -1,3 +1,7 @@
+// Drives one session (a start or resume) of a map. Validates the options, opens the folder, gets a cluster,
+// runs the calls and finishes the container (the HDF5 file with all results), cleaning up if a step fails.
+// `call-dispatcher.ts` sends the calls.
+
 import { fileNameOf, type HashFiles } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import type { Client } from "../../client.js";

@@ -1,3 +1,5 @@
+// Ends a session: reviews the files that its calls used, finishes the container, and releases the run.
+
 import {
   callsIn,
   ensureRoomForRecords,

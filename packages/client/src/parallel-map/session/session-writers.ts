@@ -1,3 +1,5 @@
+// Holds what writes a session's records in the background, and ends those writers in the right order.
+
 import {
   dropCopied,
   FolderWatch,

@@ -1,3 +1,5 @@
+// What tasks demand of a worker's threads and resources, one by one and in total.
+
 /** A task's share of a prefetch window. Estimated at dispatch, and later subtracted unchanged. */
 export interface Demand {
   /** The number of threads, or 0 once the task has seceded. */

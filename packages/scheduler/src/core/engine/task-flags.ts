@@ -1,3 +1,5 @@
+// The states and flags of a task, which share one word of it.
+
 export const stateNames = [
   "released",
   "waiting",

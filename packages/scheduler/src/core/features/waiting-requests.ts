@@ -1,3 +1,5 @@
+// Ends the requests that wait for a lock, an event or a value, when they time out or are withdrawn.
+
 import { rejectRequest, reply, wakeBy } from "../engine/turn.js";
 import type { RequestId } from "../events.js";
 import {
