@@ -9,7 +9,8 @@ from unittest import mock
 
 from test_stages import InFolder
 
-from acme_js import ParallelMap, _omegaconf, shared
+from acme_js import ParallelMap, shared
+from acme_js._fingerprints import _omegaconf
 from acme_js._fingerprints._fingerprint import Fingerprints
 
 if HAS_OMEGACONF := importlib.util.find_spec("omegaconf") is not None:
