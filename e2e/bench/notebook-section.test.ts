@@ -31,7 +31,7 @@ it("shows the recorded time and memory next to ACME's", () => {
   }
   const text = sectionOf(notebookSuite, readSections(record)).join("\n").replace(/ +/g, " ");
   expect(text).toMatch(/^Measured on .* with esi-acme 1\.2/);
-  expect(text).toContain("| 400 × 557 kB | 4 s | 6 s | 1.50× | 1.00× |");
-  expect(text).toContain("| 1 GB shared: anonymous memory | 1.5 GB | 6 GB | 4.00× | under 2 GB |");
-  expect(text).toContain("| 1 GB shared: PSS | 2.5 GB | 7 GB | 2.80× | under 2 GB |");
+  expect(text).toContain("| 400 × 557 kB | 4 s | 6 s | 1.50× |");
+  expect(text).toContain("| 1 GB shared: anonymous memory | 1.5 GB | 6 GB | 4.00× |");
+  expect(text).toContain("| 1 GB shared: PSS | 2.5 GB | 7 GB | 2.80× |");
 });

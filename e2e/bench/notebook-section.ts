@@ -11,20 +11,20 @@ export const notebookFigures = {
 } as const;
 
 const rows = [
-  ["500 tiny results", "notebook-tiny", notebookFigures.time, "1.00×"],
-  ["400 × 557 kB", "notebook-557kb", notebookFigures.time, "1.00×"],
-  ["1 GB shared: anonymous memory", "notebook-shared", notebookFigures.anonymous, "under 2 GB"],
-  ["1 GB shared: PSS", "notebook-shared", notebookFigures.proportional, "under 2 GB"],
+  ["500 tiny results", "notebook-tiny", notebookFigures.time],
+  ["400 × 557 kB", "notebook-557kb", notebookFigures.time],
+  ["1 GB shared: anonymous memory", "notebook-shared", notebookFigures.anonymous],
+  ["1 GB shared: PSS", "notebook-shared", notebookFigures.proportional],
 ] as const;
 
 function tableOf(sections: Sections): string {
-  const cells = rows.map(([what, workload, figure, aim]) => {
+  const cells = rows.map(([what, workload, figure]) => {
     const ours = measuredMedian(sections, workload, figure);
     const theirs = measuredMedian(sections, workload, figure, "dask");
     const both = [ours, theirs].map((value) => `${format(value)} ${unitOf(figure)}`);
-    return [what, ...both, `${(theirs / ours).toFixed(2)}×`, aim];
+    return [what, ...both, `${(theirs / ours).toFixed(2)}×`];
   });
-  return alignedTable([["job", "acme", "ACME", "ratio", "aim"], ...cells]);
+  return alignedTable([["job", "acme", "ACME", "ratio"], ...cells]);
 }
 
 export const notebookSuite: OwnSuite = {

@@ -29,17 +29,17 @@ const record = new Map(workloads.map((name) => [name, recordOf("a")]));
 
 it("computes each ratio against the matching figure of the peer", () => {
   const text = sectionOf(storageSuite, record).join("\n").replace(/ +/g, " ");
-  expect(text).toContain("| 30 × 50 MB, Python | 10 s | ACME, until on disk | 5 s | 0.50× | |");
-  expect(text).toContain("| 30 × 50 MB, Python | 10 s | two synced copies | 7 s | 0.70× | 0.87× |");
-  expect(text).toContain("| 30 × 50 MB, JavaScript | 1 s | ACME | 2 s | 2.00× | 1.50× |");
+  expect(text).toContain("| 30 × 50 MB, Python | 10 s | ACME, until on disk | 5 s | 0.50× |");
+  expect(text).toContain("| 30 × 50 MB, Python | 10 s | two synced copies | 7 s | 0.70× |");
+  expect(text).toContain("| 30 × 50 MB, JavaScript | 1 s | ACME | 2 s | 2.00× |");
   expect(text).toMatch(/1\.20 results per slot .* JavaScript, and at 1\.10 for Python/);
 });
 
-it("shows each everyday map with its ratio and its aim", () => {
+it("shows each everyday map with its ratio", () => {
   const text = sectionOf(everydaySuite, record).join("\n").replace(/ +/g, " ");
-  expect(text).toContain("a later map of 8 calls | 0.2 s | ACME | 0.3 s | 1.50× | 1.00× |");
-  expect(text).toContain("from the shell | 2 s | ACME | 6 s | 3.00× | 2.50× |");
-  expect(text).toContain("1 GB (CPU time) | 6 s | into a file | 4 s | 0.67× | 0.50× |");
+  expect(text).toContain("a later map of 8 calls | 0.2 s | ACME | 0.3 s | 1.50× |");
+  expect(text).toContain("from the shell | 2 s | ACME | 6 s | 3.00× |");
+  expect(text).toContain("1 GB (CPU time) | 6 s | into a file | 4 s | 0.67× |");
 });
 
 it("refuses figures of different runs", () => {

@@ -6,13 +6,11 @@ import { measuredMedian, type OwnSuite, type Sections } from "./own-suite.js";
 import { format } from "./table.js";
 
 type Peer = readonly [label: string, system: string, figure: string];
-/** `aim` is the least ratio that the project wants. */
 type Comparison = readonly [
   what: string,
   workload: string,
   ours: string,
   peer: Peer,
-  aim?: number | undefined,
 ];
 
 const languages = ["JavaScript", "Python"];
@@ -29,60 +27,55 @@ const inBothLanguages = (
   { size, workload }: typeof small,
   terms: string,
   peer: Peer,
-  aim?: number,
 ): Comparison[] =>
-  languages.map((name) => [`${size}, ${name}`, workload, `${name}${terms} (s)`, peer, aim]);
+  languages.map((name) => [`${size}, ${name}`, workload, `${name}${terms} (s)`, peer]);
 
 const byDefault: readonly Comparison[] = [
   ...inBothLanguages(large, "", acme),
   ...inBothLanguages(large, "", acmeOnDisk),
-  // At most 1.15 times its time.
-  ...inBothLanguages(large, "", floor, 1 / 1.15),
+  ...inBothLanguages(large, "", floor),
 ];
 
-const onAcmesTerms = inBothLanguages(large, ", linked and not synced", acme, 1.5);
+const onAcmesTerms = inBothLanguages(large, ", linked and not synced", acme);
 
 const [first, later] = ["first map (s)", "later map (s)"];
 const laterMap = "Python, a later map of 8 calls";
 const laterFits = "8 scikit-learn fits in a loop";
 
 const everyday: readonly Comparison[] = [
-  ["`acme --version`", "version", fromShell, ["`node -e 0`", "node", fromShell], 1 / 1.5],
-  ["Python, one call from the shell", "one-call", fromShell, joblib, 1 / 1.5],
-  ["Python, 10,000 tiny results, `--pack`", "storage-packed", fromShell, joblib, 1],
-  ["Python, the first map of 8 calls", "small-maps", first, [joblib[0], "joblib", first], 1 / 1.5],
+  ["`acme --version`", "version", fromShell, ["`node -e 0`", "node", fromShell]],
+  ["Python, one call from the shell", "one-call", fromShell, joblib],
+  ["Python, 10,000 tiny results, `--pack`", "storage-packed", fromShell, joblib],
+  ["Python, the first map of 8 calls", "small-maps", first, [joblib[0], "joblib", first]],
   [laterMap, "small-maps", later, [joblib[0], "joblib", later]],
-  [laterMap, "small-maps", later, ["ACME", "dask", later], 1],
-  [laterFits, "small-fits", later, ["ACME", "dask", later], 2],
+  [laterMap, "small-maps", later, ["ACME", "dask", later]],
+  [laterFits, "small-fits", later, ["ACME", "dask", later]],
   [laterFits, "small-fits", later, [joblib[0], "joblib", later]],
-  ["8 calls of an `Executor`, not stored", "small-batches", later, ["joblib", "joblib", later], 1],
+  ["8 calls of an `Executor`, not stored", "small-batches", later, ["joblib", "joblib", later]],
   [
     "Python, 500 tiny results from the shell",
     "storage-tiny",
     fromShell,
     ["ACME", "dask", fromShell],
-    2.5,
   ],
-  ["Python, 400 × 557 kB on a running cluster", small.workload, "Python (s)", acme, 1.5],
-  ["the same in JavaScript", small.workload, "JavaScript (s)", acme, 1.5],
+  ["Python, 400 × 557 kB on a running cluster", small.workload, "Python (s)", acme],
+  ["the same in JavaScript", small.workload, "JavaScript (s)", acme],
   ...inBothLanguages(small, "", acmeOnDisk),
   ...inBothLanguages(small, "", floor),
-  ["Python, a call prints 1 GB (CPU time)", "printing", cpu, ["into a file", "floor", cpu], 1 / 2],
+  ["Python, a call prints 1 GB (CPU time)", "printing", cpu, ["into a file", "floor", cpu]],
 ];
 
 function rowsOf(sections: Sections, comparisons: readonly Comparison[]): string[][] {
-  const times = (ratio: number) => `${ratio.toFixed(2)}×`;
-  return comparisons.map(([what, workload, figure, [label, system, itsFigure], aim]) => {
+  return comparisons.map(([what, workload, figure, [label, system, itsFigure]]) => {
     const ours = measuredMedian(sections, workload, figure);
     const theirs = measuredMedian(sections, workload, itsFigure, system);
-    const ratios = [times(theirs / ours), aim === undefined ? "" : times(aim)];
-    return [what, `${format(ours)} s`, label, `${format(theirs)} s`, ...ratios];
+    return [what, `${format(ours)} s`, label, `${format(theirs)} s`, `${(theirs / ours).toFixed(2)}×`];
   });
 }
 
 function tableOf(sections: Sections, comparisons: readonly Comparison[]): string {
   const rows = rowsOf(sections, comparisons);
-  return alignedTable([["job", "acme", "beside", "its figure", "ratio", "aim"], ...rows]);
+  return alignedTable([["job", "acme", "beside", "its figure", "ratio"], ...rows]);
 }
 
 function paragraphs(sections: Sections): string[] {
@@ -97,7 +90,7 @@ function paragraphs(sections: Sections): string[] {
       "both write one copy and do not wait for the disk:",
     tableOf(sections, onAcmesTerms),
     `With results of 50 MB, a worker's memory peaks at ${inJavaScript} results per slot above idle ` +
-      `for JavaScript, and at ${inPython} for Python, its Python process included. The aim is less than 1.5.`,
+      `for JavaScript, and at ${inPython} for Python, its Python process included.`,
   ];
 }
 

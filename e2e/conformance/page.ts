@@ -26,8 +26,8 @@ const heading = `# Conformance with Dask's Python client
 
 Every public name of Dask's client classes has test programs in \`e2e/conformance/topics\`. Each runs
 unmodified on Dask's scheduler and on acme's, with the same Python workers and mutual TLS, and what it
-returns or raises is compared. Many programs depend on timing, so one that differs can be retried with
-\`--again\`. \`pnpm conformance\` and \`pnpm conformance --dask-tests\` generate this page; do not edit it.`;
+returns or raises is compared. [The record](../../e2e/conformance/recorded/programs.json) has every name and program.
+\`pnpm conformance\` and \`pnpm conformance --dask-tests\` generate this page; do not edit it.`;
 
 function table(compared: Comparison & Recorded): string[] {
   const { version, rows, cases, counts, caseCounts, date, versions } = compared;
@@ -37,13 +37,10 @@ function table(compared: Comparison & Recorded): string[] {
     `Measured with distributed ${version} and Python ${versions.python} (${date.slice(0, 10)}).`,
     `Names: ${sum(counts).join(", ")}. Programs: ${sum(caseCounts).join(", ")}.`,
   ];
-  const lines = rows.map(({ row, verdict, cases: count }) => {
-    const odd = cases.filter((one) => one.rows.includes(row) && one.verdict !== "same");
-    const notes = odd.map(({ topic, name, verdict }) => `${verdict}: ${topic}, ${name}`);
-    return [`\`${row}\``, `${count}`, verdict, cell(notes.join("; "))];
-  });
-  const head = ["name", "programs", "verdict", "which"];
-  return [about.join(" "), alignedTable([head, ...lines]), ...oddities(cases)];
+  const odd = rows.filter(({ verdict }) => verdict !== "same");
+  const names = odd.map(({ row, verdict }) => `\`${row}\` (${verdict})`).join(", ");
+  const exceptions = odd.length === 0 ? [] : [`All names behave the same, except ${names}.`];
+  return [about.join(" "), ...exceptions, ...oddities(cases)];
 }
 
 function oddities(cases: readonly JudgedCase[]): string[] {
@@ -77,13 +74,13 @@ Dask's. A test that fails is retried in isolation, and counts as passed if it pa
     ...(hasBaseline ? [`On Dask's scheduler, ${passedThere} of ${there.length} pass.`] : []),
   ];
   const odd = tests.filter(({ reason, text }) => reason !== undefined || text !== undefined);
-  const lines = odd.map(({ test, dask, reason }) => [
-    cell(test),
-    ...(hasBaseline ? [dask] : []),
-    cell(reason ?? "not explained"),
-  ]);
-  const head = ["failing test", ...(hasBaseline ? ["on Dask's scheduler"] : []), "reason"];
-  const lists = odd.length === 0 ? [] : [alignedTable([head, ...lines])];
+  const reasonOf = ({ reason }: JudgedTest) => reason ?? "not explained";
+  const lists = [...new Set(odd.map(reasonOf))].flatMap((reason) =>
+    listOf(
+      `Failing (${reason})`,
+      odd.filter((one) => reasonOf(one) === reason),
+    ),
+  );
   return [
     "## Dask's own tests",
     selection,

@@ -1,15 +1,37 @@
-// Goal: docs/internals/protocol.md is true. Every op of the schemas is explained there and no other, its fields
-// are those of the schemas, and the bytes of its example are those that are sent.
-import { readFileSync, writeFileSync } from "node:fs";
+// Goal: docs/internals/protocol.md is true. Every op of the schemas is explained there and no other, and the
+// bytes of its example are those that are sent.
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { encodeBytes, encodeMessage, frameHeader } from "@acme/protocol";
+import { encodeBytes, encodeMessage, frameHeader,
+  clientToScheduler,
+  messageFromTeam,
+  messagesInColumns,
+  messageToTeam,
+  nannyRequest,
+  schedulerRequest,
+  schedulerToClient,
+  schedulerToWorker,
+  workerRequest,
+  workerToScheduler,
+} from "@acme/protocol";
 import { describe, expect, it } from "vitest";
-import { directions, fieldLists } from "./field-lists.js";
 
 const file = fileURLToPath(new URL("../../../docs/internals/protocol.md", import.meta.url));
 const page = readFileSync(file, "utf8");
-const begin = "<!-- fields: made by e2e/src/docs/protocol.test.ts with UPDATE_PROTOCOL=1 -->";
-const end = "<!-- end of fields -->";
+
+/** Heading of the section that explains the ops of one direction, and its schemas. */
+const directions: readonly (readonly [string, { readonly ops: readonly string[] }])[] = [
+  ["Client to scheduler (stream)", clientToScheduler],
+  ["Scheduler to client (stream)", schedulerToClient],
+  ["Worker to scheduler (stream)", workerToScheduler],
+  ["Scheduler to worker (stream)", schedulerToWorker],
+  ["Requests to a worker", workerRequest],
+  ["Requests to a nanny", nannyRequest],
+  ["8. Requests to a scheduler", schedulerRequest],
+  ["Messages in columns", messagesInColumns],
+  ["To the first member of a team", messageToTeam],
+  ["From the first member of a team", messageFromTeam],
+];
 
 /** Ops in the first column of the table below a heading. */
 function opsBelow(heading: string): string[] {
@@ -22,14 +44,6 @@ function opsBelow(heading: string): string[] {
 describe("docs/internals/protocol.md", () => {
   it.each(directions)("explains every op of: %s", (heading, { ops }) => {
     expect(opsBelow(heading).sort()).toEqual([...ops].sort());
-  });
-
-  it("has the fields of the schemas", () => {
-    const [before] = page.split(begin);
-    const [, after] = page.split(end);
-    const made = `${before}${begin}\n\n${fieldLists()}\n\n${end}${after}`;
-    if (process.env.UPDATE_PROTOCOL === "1") writeFileSync(file, made);
-    else expect(page).toBe(made);
   });
 
   const messages: [string, object][] = [

@@ -16,6 +16,8 @@ import { code, fenced, prose, table } from "./markdown.js";
 export interface Context {
   /** The link to each export, relative to the page that is being written. */
   readonly links: ReadonlyMap<string, string>;
+  /** The export under which each property is described, by {@link identityOf}. */
+  readonly homes: ReadonlyMap<string, string>;
   /** Collects the names that lack a description. */
   readonly undescribed: string[];
 }
@@ -29,27 +31,64 @@ export function isErrorClass({ kind, name, extendedTypes = [] }: Declaration): b
   return kind === Kind.Class && names.some((one) => one.endsWith("Error"));
 }
 
+/** An error class with one code and no example. Its row in errors.md says all about it. */
+export const isPlainError = (entry: Declaration): boolean =>
+  isErrorClass(entry) &&
+  entry.children?.find(({ name }) => name === "code")?.type?.type === "literal" &&
+  examplesOf(entry.comment).length === 0;
+
+/** The same for a property in all types that inherit, pick or extend it. */
+export function identityOf({ name, sources }: Declaration): string {
+  return `${name} ${sources?.[0]?.fullFileName}:${sources?.[0]?.line}`;
+}
+
+export const propertiesOf = (entry: Declaration, context: Pick<Context, "links">): Declaration[] =>
+  membersOf(entry, context).filter(({ signatures }) => signatures === undefined);
+
 export function entryBlocks(entry: Declaration, context: Context): string[] {
   const heading = `## ${headingOf(entry)}`;
   if (entry.kind === Kind.Function) return [heading, ...callable(entry, entry.name, context)];
   if (summaryOf(entry.comment, context) === "") context.undescribed.push(entry.name);
-  const members = membersOf(entry, context);
-  const methods = members.filter(({ signatures }) => signatures !== undefined);
-  const properties = members.filter((member) => !methods.includes(member));
-  const rows = properties.flatMap((one) => propertyRows(one, [entry.name], context));
+  const methods = membersOf(entry, context).filter(({ signatures }) => signatures !== undefined);
+  const byHome = new Map<string, Declaration[]>();
+  for (const property of propertiesOf(entry, context)) {
+    const home = context.homes.get(identityOf(property)) ?? entry.name;
+    byHome.set(home, [...(byHome.get(home) ?? []), property]);
+  }
+  const own = byHome.get(entry.name) ?? [];
+  byHome.delete(entry.name);
+  const rows = own.flatMap((one) => propertyRows(one, [entry.name], context));
   return [
     heading,
     declarationOf(entry, context),
     ...commentBlocks(entry.comment, context),
     ...(entry.signatures ?? []).flatMap((one) => signatureBlocks([one], "", context)),
-    table(["Property", "Type", "Description"], rows),
-    ...properties.flatMap((one) => examplesOf(commentOf(one))),
+    table(["Property", "Description"], rows),
+    ...[...byHome].map(([home, properties]) => sharedProperties(home, properties, context)),
+    ...own.flatMap((one) => examplesOf(commentOf(one))),
     ...methods.flatMap((method) => methodBlocks(entry, method, context)),
   ];
 }
 
+/** So many names are always spelled out. */
+const fewNames = 5;
+
+/** Names the properties that are described under another export, or those that are missing if they are fewer. */
+function sharedProperties(home: string, properties: Declaration[], context: Context): string {
+  const names = properties.map(({ name }) => name);
+  const missing = [...context.homes]
+    .filter(([, owner]) => owner === home)
+    .map(([identity]) => identity.split(" ")[0] as string)
+    .filter((name) => !names.includes(name));
+  const list = (some: string[]) => some.map(code).join(", ");
+  const link = linkTo(home, context);
+  if (names.length <= Math.max(missing.length, fewNames)) return `It has ${list(names)} of ${link}.`;
+  const except = missing.length === 0 ? "" : `, except ${list(missing)}`;
+  return `It has the properties in the table of ${link}${except}.`;
+}
+
 /** Its own members, and those that it inherits from something that is not exported. */
-function membersOf(entry: Declaration, { links }: Context): Declaration[] {
+function membersOf(entry: Declaration, { links }: Pick<Context, "links">): Declaration[] {
   const parents = (entry.extendedTypes ?? []).flatMap((type) =>
     type.type === "reference" && links.has(type.name) ? (type.reflection ?? []) : [],
   ) as Declaration[];
@@ -80,10 +119,18 @@ export const commentOf = (member: Declaration): Comment | undefined =>
 function declarationOf(entry: Declaration, context: Context): string {
   const name = `${entry.name}${typeParameters(entry.typeParameters)}`;
   if (entry.kind === Kind.Variable) return fenced("ts", `const ${name}: ${entry.type}`);
-  if (entry.type !== undefined) return fenced("ts", `type ${name} = ${entry.type}`);
+  if (entry.type !== undefined) {
+    // A computed type is explained by its comment, and an object by its table.
+    const isSpelledOut = !/ extends .* \? | in keyof /.test(`${entry.type}`) && fieldsOf(entry.type).length === 0;
+    const isUnion = entry.type.type === "union";
+    return fenced("ts", `type ${name} = ${isSpelledOut || isUnion ? entry.type : "…"}`);
+  }
   const parents = (entry.extendedTypes ?? []).flatMap((type) =>
     type.type === "reference" && context.links.has(type.name) ? linkTo(type.name, context) : [],
   );
+  if (entry.kind !== Kind.Class && name === entry.name) {
+    return parents.length === 0 ? "" : `Extends ${parents.join(", ")}.`;
+  }
   const kind = `${entry.kind === Kind.Class ? "Class" : "Interface"} ${code(name)}`;
   const literal = entry.children?.find((member) => member.name === "code")?.type;
   const hasCode = isErrorClass(entry) && literal?.type === "literal";
@@ -101,8 +148,9 @@ function propertyRows(member: Declaration, owners: string[], context: Context): 
   const name = `${member.flags.isStatic ? "static " : ""}${path.slice(1).join(".")}`;
   const { isOptional } = member.flags;
   const fields = fieldsOf(type).filter((field) => commentOf(field) !== undefined);
+  const declared = `${name}${isOptional ? "?" : ""}: ${typeText(type, isOptional)}`;
   return [
-    [code(isOptional ? `${name}?` : name), typeCell(type, isOptional, context), text],
+    [linkTo(exportIn(type, isOptional), context, declared), text],
     ...fields.flatMap((field) => propertyRows(field, path, context)),
   ];
 }
@@ -112,11 +160,9 @@ const typeText = (type: SomeType | undefined, isOptional: boolean): string =>
     ? `${type}`.replace(/^undefined \| | \| undefined$/, "")
     : `${type}`;
 
-/** A type that is an export, or a list of one, links to it. */
-function typeCell(type: SomeType | undefined, isOptional: boolean, context: Context): string {
-  const text = typeText(type, isOptional);
-  return linkTo(/^(?:readonly )?(\w+)(?:<.*>|\[\])?$/.exec(text)?.[1] ?? "", context, text);
-}
+/** The name in a type that is one name, or a list of one. It may be that of an export. */
+const exportIn = (type: SomeType | undefined, isOptional: boolean): string =>
+  /^(?:readonly )?(\w+)(?:<.*>|\[\])?$/.exec(typeText(type, isOptional))?.[1] ?? "";
 
 function methodBlocks(owner: Declaration, method: Declaration, context: Context): string[] {
   const isConstructor = method.kind === Kind.Constructor;
@@ -148,16 +194,19 @@ function callable(fn: Declaration, name: string, context: Context, title = name)
 
 function signatureBlocks(overloads: Signature[], name: string, context: Context): string[] {
   const [{ comment, parameters = [] }] = overloads as [Signature];
-  const rows = parameters.map((one) => [
-    code(parameterName(one)),
-    typeCell(one.type, one.flags.isOptional, context),
-    summaryOf(one.comment, context),
-  ]);
-  const saysMore = rows.some(([, type, text]) => text !== "" || type?.startsWith("["));
+  // The signature has the types, so only a parameter with a description is listed.
+  const items = parameters.flatMap((one) => {
+    const text = summaryOf(one.comment, context).replace(/\s*\n\s*/g, " ");
+    return text === "" ? [] : [`- ${code(parameterName(one))}: ${text}`];
+  });
+  const types = parameters
+    .map((one) => exportIn(one.type, one.flags.isOptional))
+    .filter((type) => context.links.has(type));
+  const seeAlso = types.length === 0 ? "" : ` See ${[...new Set(types)].map((type) => linkTo(type, context)).join(", ")}.`;
   return [
     fenced("ts", overloads.map((one) => signatureText(one, name)).join("\n")),
-    summaryOf(comment, context),
-    saysMore ? table(["Parameter", "Type", "Description"], rows) : "",
+    `${summaryOf(comment, context)}${seeAlso}`.trim(),
+    items.join("\n"),
     ...notesOf(comment, context),
     ...examplesOf(comment),
   ];
@@ -209,7 +258,7 @@ function notesOf(comment: Comment | undefined, context: Context): string[] {
 function examplesOf(comment: Comment | undefined): string[] {
   return (comment?.getTags("@example") ?? []).map(({ content }) => {
     const text = content.map((part) => part.text).join("");
-    return `Example:\n\n${text.includes("```") ? text.trim() : fenced("ts", text.trim())}`;
+    return text.includes("```") ? text.trim() : fenced("ts", text.trim());
   });
 }
 

@@ -3,10 +3,10 @@
 import { posix } from "node:path";
 import { type DeclarationReflection as Declaration, ReflectionKind as Kind } from "typedoc";
 import { fromRoot } from "../code-rules/repository.js";
-import { type Context, entryBlocks, headingOf, isErrorClass, linkTo } from "./api-entry.js";
+import { type Context, entryBlocks, headingOf, identityOf, isErrorClass, isPlainError, linkTo, propertiesOf } from "./api-entry.js";
 import type { Api } from "./api-model.js";
-import { type Topic, topicOf, topics } from "./api-topics.js";
-import { anchorsFor, code, type Page, pageText, prose, table } from "./markdown.js";
+import { errorAreaOf, errorCodesPath, type Topic, topicOf, topics } from "./api-topics.js";
+import { anchorOf, anchorsFor, code, type Page, pageText, prose, table } from "./markdown.js";
 
 const source = "the TSDoc comments in packages/*/src";
 const indexPath = "docs/reference/api/README.md";
@@ -16,8 +16,11 @@ const introduction = `Everything that \`@acme/acme\` exports. The examples are e
 
 const pathOf = ({ name }: Topic): string => `docs/reference/api/${name}.md`;
 
+/** The file that declares an export, from the root. */
+export const sourceOf = (entry: Declaration): string => fromRoot(entry.sources?.[0]?.fullFileName ?? "");
+
 const topicOfEntry = (entry: Declaration): Topic | undefined =>
-  topicOf(fromRoot(entry.sources?.[0]?.fullFileName ?? ""), isErrorClass(entry));
+  topicOf(sourceOf(entry), isErrorClass(entry));
 
 const isValue = ({ kind }: Declaration): boolean =>
   kind === Kind.Class || kind === Kind.Function || kind === Kind.Variable;
@@ -40,13 +43,38 @@ function entriesOf({ project, deprecated }: Api, topic: Topic | undefined): Decl
 
 /** For writing links to exports. @param from - the page that has the links, from the root */
 export function contextOf(api: Api, from: string): Context {
+  const relative = (path: string) => (path === from ? "" : posix.relative(posix.dirname(from), path));
   const links = topics.flatMap((topic) => {
     const entries = entriesOf(api, topic);
-    const [, ...anchors] = anchorsFor([topic.title, ...entries.map(headingOf)]);
-    const file = pathOf(topic) === from ? "" : posix.relative(posix.dirname(from), pathOf(topic));
-    return entries.map(({ name }, at) => [name, `${file}#${anchors[at]}`] as const);
+    const headed = entries.filter((entry) => !isPlainError(entry));
+    const [, ...anchors] = anchorsFor([topic.title, ...headed.map(headingOf)]);
+    return entries.map((entry) => {
+      const link = isPlainError(entry)
+        ? `${relative(errorCodesPath)}#${anchorOf(errorAreaOf(sourceOf(entry)))}`
+        : `${relative(pathOf(topic))}#${anchors[headed.indexOf(entry)]}`;
+      return [entry.name, link] as const;
+    });
   });
-  return { links: new Map(links), undescribed: [] };
+  const linked = { links: new Map(links) };
+  return { ...linked, homes: homesOf(api, linked), undescribed: [] };
+}
+
+/**
+ * Each property is described once: with the options that users look up most, else where it is declared, else
+ * under the first export that has it.
+ */
+function homesOf(api: Api, linked: Pick<Context, "links">): Map<string, string> {
+  const all = topics
+    .flatMap((topic) => entriesOf(api, topic))
+    .filter((entry) => entry.kind !== Kind.Function && !isErrorClass(entry))
+    .flatMap((entry) => propertiesOf(entry, linked).map((property) => ({ entry, property })));
+  const main = all.filter(({ entry }) => entry.name === "ComputeMapOptions");
+  const declared = all.filter(({ property }) => !property.flags.isInherited);
+  const homes = new Map<string, string>();
+  for (const { entry, property } of [...main, ...declared, ...all]) {
+    if (!homes.has(identityOf(property))) homes.set(identityOf(property), entry.name);
+  }
+  return homes;
 }
 
 /** The index and the topics, by their path from the root. */
@@ -85,11 +113,12 @@ function indexPage(api: Api): Page {
 
 function topicPage(api: Api, topic: Topic): Page {
   const context = contextOf(api, pathOf(topic));
-  const entries = entriesOf(api, topic);
+  const all = entriesOf(api, topic);
+  const entries = all.filter((entry) => !isPlainError(entry));
   const text = pageText(source, [
     `# ${topic.title}`,
     "Part of the [JavaScript API](README.md). Import these names from `@acme/acme`.",
-    linkList(entries, context),
+    entries.length < all.length ? "[Error codes](../errors.md) has the other error classes." : "",
     ...entries.flatMap((entry) => entryBlocks(entry, context)),
   ]);
   return { text, problems: context.undescribed.map((name) => `${name} has no description`) };

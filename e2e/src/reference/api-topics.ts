@@ -1,4 +1,4 @@
-// Sorts the exports into the topics of the API reference, by the file that declares them.
+// Sorts the exports into the topics of the API reference, and errors into areas, by the file that declares them.
 // A new export lands beside its neighbours; one from a new place is reported until it is entered here.
 
 export interface Topic {
@@ -59,3 +59,30 @@ export function topicOf(path: string, isError: boolean): Topic | undefined {
   const short = path.replace(/^packages\/([^/]+)\/src\//, "$1/");
   return topics.find(({ name, files }) => (isError ? name === "errors" : files.test(short)));
 }
+
+export const errorCodesPath = "docs/reference/errors.md";
+
+/** In the order of that page; the first pattern that matches the path below `packages` counts. */
+const areas: readonly (readonly [title: string, files: RegExp])[] = [
+  [
+    "Maps and run folders",
+    /^(runs\/|tables\/|calls\/src\/(map|errors)|client\/src\/parallel-map\/)/,
+  ],
+  ["External programs", /^(client|calls)\/src\/command\//],
+  ["Clients and tasks", /^client\//],
+  ["Sending functions to workers", /^serialize\//],
+  ["Python", /^python\//],
+  ["Clusters and batch systems", /^(cluster|jobqueue)\//],
+  ["MPI and backends", /^(mpi|backend)\//],
+  ["Connections and credentials", /^(comm|credentials)\//],
+  ["Command line and configuration", /^(acme|config)\//],
+  ["Scheduler and workers", /^(scheduler|worker)\//],
+  ["HDF5 files", /^hdf5\//],
+  ["General", /^/],
+];
+
+export const errorAreas: readonly string[] = areas.map(([title]) => title);
+
+/** @param path - of the declaring file, from the root */
+export const errorAreaOf = (path: string): string =>
+  areas.find(([, files]) => files.test(path.replace(/^packages\//, "")))?.[0] ?? "";

@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { execa } from "execa";
 import { repositoryRoot } from "../code-rules/repository.js";
-import { anchorOf, code, fenced, type Page, pageText, prose, table } from "./markdown.js";
+import { anchorOf, code, fenced, type Page, pageText } from "./markdown.js";
 import { matches } from "./product-source.js";
 
 const programs: Readonly<Record<string, string>> = {
@@ -48,18 +48,39 @@ function purposeOf({ text }: Help): string {
   return /:\n {2}/.test(paragraph) ? "" : (paragraph.split(/(?<=\.)\s/)[0] as string);
 }
 
+/** An option with the lines of its description. */
+const optionEntry = /^ {2}(?:-\w, )?(--[\w-]+)\S*(?: [[<]\S+)? {2,}\S.*\n(?: {6,}\S.*\n)*/gm;
+
+const optionsIn = (text: string): string[] =>
+  Array.from(`${text}\n`.matchAll(optionEntry), ([entry]) => entry.replace(/\s+/g, " "));
+
+/** The help without `--help` itself, and without the options that `acme map` has in the same words. */
+function helpBlocks({ name, text }: Help, ofMap: readonly string[]): string[] {
+  const shared: string[] = [];
+  const rest = `${text}\n`.replace(optionEntry, (entry, flag: string) => {
+    if (flag === "--help") return "";
+    if (name === "acme map" || !ofMap.includes(entry.replace(/\s+/g, " "))) return entry;
+    shared.push(code(flag));
+    return "";
+  });
+  const withoutEmptyGroups = rest.replace(/^\S.*:\n(?:\n|(?![\s\S]))/gm, "");
+  return [
+    `## ${name}`,
+    fenced("text", withoutEmptyGroups.trimEnd()),
+    shared.length === 0 ? "" : `It also takes these options of [\`acme map\`](#acme-map): ${shared.join(", ")}.`,
+  ];
+}
+
 export async function commandsPage(): Promise<Page> {
   const helps = (await Promise.all(Object.keys(programs).map(helpsOf))).flat();
-  const index = helps.map((help) => [
-    `[${code(help.name)}](#${anchorOf(help.name)})`,
-    prose(purposeOf(help)),
-  ]);
+  const ofMap = optionsIn(helps.find(({ name }) => name === "acme map")?.text ?? "");
+  const index = helps.map(({ name }) => `[${code(name)}](#${anchorOf(name)})`);
   const text = pageText("the --help of each command", [
     "# Command reference",
     "The output of `--help` for every command. After an installation with npm, " +
       "[put the commands on the PATH](../guide/installing.md#the-commands-on-the-path).",
-    table(["Command", "Purpose"], index),
-    ...helps.flatMap(({ name, text }) => [`## ${name}`, fenced("text", text.trimEnd())]),
+    index.join(", "),
+    ...helps.flatMap((help) => helpBlocks(help, ofMap)),
   ]);
   const undescribed = helps.filter((help) => purposeOf(help) === "");
   return { text, problems: undescribed.map(({ name }) => `${name} has no description`) };

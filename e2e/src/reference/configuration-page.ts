@@ -2,7 +2,7 @@
 // Keys for batch jobs come from the source; the others are in settings.ts and are checked against it.
 import type { DeclarationReflection } from "typedoc";
 import { readSource, type SourceFile } from "../code-rules/repository.js";
-import { type Context, commentOf, linkTo, summaryOf } from "./api-entry.js";
+import { type Context, linkTo } from "./api-entry.js";
 import type { Api } from "./api-model.js";
 import { code, fenced, type Page, pageText, table } from "./markdown.js";
 import { matches } from "./product-source.js";
@@ -70,13 +70,13 @@ const differences = (used: readonly string[], described: readonly string[]): str
   ...described.filter((one) => !used.includes(one)).map((one) => `${one} is no longer used`),
 ];
 
-function jobRows(text: string, { project }: Api, context: Context): string[][] {
+function jobRows(text: string, { project }: Api): string[][] {
   const options = (project.getChildByName("JobOptions") as DeclarationReflection).children ?? [];
   const [settings = ""] = matches(text, /const jobSettings\b.*= \{\n([\s\S]*?)\n\};/g);
   return options.map((option) => {
     const [list = ""] = matches(settings, new RegExp(`^ {2}${option.name}: \\[([^\\]]+)`, "gm"));
     const keys = matches(list, /"(.+?)"/g).map(code);
-    return [keys.join(", "), code(option.name), summaryOf(commentOf(option), context)];
+    return [keys.join(", "), code(option.name)];
   });
 }
 
@@ -118,10 +118,10 @@ export function configurationPage(
     return table(["Variable", "Meaning"], rows);
   };
   const textOf = (path: string) => sources.find((source) => source.path === path)?.text ?? "";
-  const jobs = jobRows(textOf(jobFile), api, context);
+  const jobs = jobRows(textOf(jobFile), api);
   const drivers = textOf("packages/jobqueue/src/drivers/driver.ts");
   const systems = matches(matches(drivers, /type BatchSystem =([^;]+)/g).join(), /"(\w+)"/g);
-  const text = pageText("e2e/src/reference/settings.ts and the TSDoc of JobOptions", [
+  const text = pageText("e2e/src/reference/settings.ts and the type JobOptions", [
     "# Configuration",
     sourcesOfSettings,
     fenced("yaml", example),
@@ -129,9 +129,9 @@ export function configurationPage(
     "## Batch jobs",
     `These keys go below \`jobqueue.<system>\`, where the system is one of ` +
       `${systems.map(code).join(", ")}. ` +
-      `They are the defaults for ${linkTo("JobOptions", context)}. ` +
+      `They are the defaults for ${linkTo("JobOptions", context)}, which explains them. ` +
       "Of two keys in a row, the first that is set is used.",
-    table(["Key", "Option", "Meaning and default"], jobs),
+    table(["Key", "Option"], jobs),
     "These say where the scheduler of such a cluster listens:",
     settings(jobqueue, listed.listenSettings),
     "## Clients",

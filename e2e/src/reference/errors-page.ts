@@ -1,33 +1,15 @@
 // docs/reference/errors.md: every class in the product that has a `code`, exported or not.
 // Reads syntax only, with TypeDoc's TypeScript: most of these classes are not in the API's model.
-import { TypeScript as ts } from "typedoc";
+import { type DeclarationReflection as Declaration, TypeScript as ts } from "typedoc";
 import type { SourceFile } from "../code-rules/repository.js";
-import { type Context, linkTo } from "./api-entry.js";
+import { type Context, commentOf, isPlainError, linkTo, propertiesOf, summaryOf } from "./api-entry.js";
+import { errorAreaOf, errorAreas } from "./api-topics.js";
 import { meanings } from "./error-meanings.js";
-import { anchorOf, code, fenced, type Page, pageText, prose, table } from "./markdown.js";
+import { code, fenced, type Page, pageText, prose, table } from "./markdown.js";
 import { matches } from "./product-source.js";
 
-/** In the order of the page; the first pattern that matches the path below `packages` counts. */
-const areas: readonly (readonly [title: string, files: RegExp])[] = [
-  [
-    "Maps and run folders",
-    /^(runs\/|tables\/|calls\/src\/(map|errors)|client\/src\/parallel-map\/)/,
-  ],
-  ["External programs", /^(client|calls)\/src\/command\//],
-  ["Clients and tasks", /^client\//],
-  ["Sending functions to workers", /^serialize\//],
-  ["Python", /^python\//],
-  ["Clusters and batch systems", /^(cluster|jobqueue)\//],
-  ["MPI and backends", /^(mpi|backend)\//],
-  ["Connections and credentials", /^(comm|credentials)\//],
-  ["Command line and configuration", /^(acme|config)\//],
-  ["Scheduler and workers", /^(scheduler|worker)\//],
-  ["HDF5 files", /^hdf5\//],
-  ["General", /^/],
-];
-
 const introduction = `Errors that acme raises have a \`code\`. Test for the code, not for the message, which may change.
-Classes with a link are exported by \`@acme/acme\`.`;
+Classes in bold are exported by \`@acme/acme\`, and extend [\`AcmeError\`](api/errors.md#acmeerror).`;
 
 const example = `try {
   await map.compute();
@@ -67,39 +49,48 @@ function codesIn({ path, text }: SourceFile): ErrorCode[] {
 function firstParagraph(node: ts.Node): string {
   const comment = ts.getJSDocCommentsAndTags(node).find(ts.isJSDoc)?.comment;
   const [first = ""] = (ts.getTextOfJSDocComment(comment) ?? "").split("\n\n");
-  return prose(first.replace(/\{@link ([^}]+?) ?\}/g, "`$1`"));
+  const text = first.replace(/^Thrown (?:when|if) (.)/, (_, letter: string) => letter.toUpperCase());
+  return prose(text.replace(/\{@link ([^}]+?) ?\}/g, "`$1`"));
 }
 
-/** @param exported - says which classes the API page has, where two share a name */
+/** The cells for the class and the meaning. The fields of an exported class follow its meaning. */
+function cellsOf(error: ErrorCode, entry: Declaration | undefined, context: Context): string[] {
+  const { className, description } = error;
+  if (entry === undefined) return [code(className), description];
+  if (!isPlainError(entry)) return [`**${linkTo(className, context)}**`, description];
+  const fields = propertiesOf(entry, context).map((field) => {
+    const text = summaryOf(commentOf(field), context);
+    if (text === "") context.undescribed.push(`${className}.${field.name}`);
+    const choices = /^"/.test(`${field.type}`) ? ` (${code(`${field.type}`)})` : "";
+    return `<br>${code(field.name)}${choices}: ${text}`;
+  });
+  return [`**${code(className)}**`, [description, ...fields].join(" ")];
+}
+
+/** @param exported - finds the export of a class; the path tells two of one name apart */
 export function errorsPage(
   sources: readonly SourceFile[],
   context: Context,
-  exported: (className: string, path: string) => boolean,
+  exported: (className: string, path: string) => Declaration | undefined,
 ): Page {
   const codes = sources.flatMap(codesIn).sort((a, b) => a.code.localeCompare(b.code, "en"));
-  const areaOf = (path: string) =>
-    areas.find(([, files]) => files.test(path.replace(/^.*?\//, "")));
-  const sections = areas.flatMap((area) => {
+  const sections = errorAreas.flatMap((area) => {
     const rows = codes
-      .filter(({ path }) => areaOf(path) === area)
-      .map(({ code: one, className, description, path }) => [
-        code(one),
-        exported(className, path) ? linkTo(className, context) : code(className),
-        description,
-      ]);
-    return [`## ${area[0]}`, table(["Code", "Class", "Meaning"], rows)];
+      .filter(({ path }) => errorAreaOf(path) === area)
+      .map((one) => [code(one.code), ...cellsOf(one, exported(one.className, one.path), context)]);
+    return [`## ${area}`, table(["Code", "Class", "Meaning"], rows)];
   });
   const text = pageText("the error classes in packages/*/src and error-meanings.ts", [
     "# Error codes",
     introduction,
     fenced("js", example),
-    areas.map(([title]) => `- [${title}](#${anchorOf(title)})`).join("\n"),
     ...sections,
   ]);
   const undescribed = codes.filter(({ description }) => description === "");
   const gone = Object.keys(meanings).filter((one) => !codes.some(({ code }) => code === one));
   const problems = [
     ...undescribed.map((one) => `${one.code} (${one.className} in ${one.path}) has no description`),
+    ...context.undescribed.map((name) => `${name} has no description`),
     ...gone.map((one) => `${one} is in error-meanings.ts, but no error has this code`),
   ];
   return { text, problems };

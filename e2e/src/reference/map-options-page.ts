@@ -1,6 +1,6 @@
 // Generates two files from the table of map options: their reference page, and Python's lists of keywords.
 import { isInMilliseconds, longFlag, type MapOption, mapOptions } from "@acme/runtime/text";
-import { code, type Page, pageText, prose, table } from "./markdown.js";
+import { code, type Page, pageText, table } from "./markdown.js";
 
 const source = "packages/runtime/src/text/map-option-table.ts";
 const entries = Object.entries(mapOptions);
@@ -18,16 +18,16 @@ export function mapOptionsPage(): Page {
       option.flag ? code(longFlag(option.flag)) : "",
       option.python ? code(option.python) : "",
       option.kept ? "yes" : "",
-      prose(option.help ?? ""),
     ]);
   const text = pageText(source, [
     "# Map options",
     "The names of each option in JavaScript, on the command line and in Python. " +
-      "The [API](api/maps.md#computemapoptions) describes them in full. " +
+      "[`acme map`](commands.md#acme-map) says briefly what they mean, and the " +
+ "[API](api/maps.md#computemapoptions) in full. " +
       "Where a name ends in `Ms`, the flag and the keyword take seconds.",
     "A resumed run reuses the options that are marked as kept, unless you give other values. Its seed, the layout " +
       "of its results and its ignored files are part of the run itself.",
-    table(["JavaScript", "Flag", "Python", "Kept", "Meaning"], rows),
+    table(["JavaScript", "Flag", "Python", "Kept"], rows),
   ]);
   const problems = entries
     .filter(([, { flag, help }]) => flag && !help)

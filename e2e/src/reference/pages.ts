@@ -2,9 +2,10 @@
 // test of whether they are up to date share it.
 
 import type { DeclarationReflection } from "typedoc";
-import { fromRoot, listPaths, readSource } from "../code-rules/repository.js";
+import { listPaths, readSource } from "../code-rules/repository.js";
 import type { Api } from "./api-model.js";
-import { apiPages, contextOf } from "./api-pages.js";
+import { apiPages, contextOf, sourceOf } from "./api-pages.js";
+import { errorCodesPath } from "./api-topics.js";
 import { commandsPage } from "./commands-page.js";
 import { configurationPage } from "./configuration-page.js";
 import { errorsPage } from "./errors-page.js";
@@ -18,16 +19,15 @@ export async function referencePages(api: Api): Promise<ReadonlyMap<string, Page
   const commands = await commandsPage();
   const sources = productSources();
   const configuration = "docs/reference/configuration.md";
-  const errors = "docs/reference/errors.md";
-  const isExported = (name: string, path: string) => {
+  const exported = (name: string, path: string) => {
     const entry = api.project.getChildByName([name]) as DeclarationReflection | undefined;
-    return entry?.sources?.some(({ fullFileName }) => fromRoot(fullFileName) === path) ?? false;
+    return entry !== undefined && sourceOf(entry) === path ? entry : undefined;
   };
   return new Map([
     ...apiPages(api),
     ["docs/reference/commands.md", commands],
     [configuration, configurationPage(sources, api, contextOf(api, configuration))],
-    [errors, errorsPage(sources, contextOf(api, errors), isExported)],
+    [errorCodesPath, errorsPage(sources, contextOf(api, errorCodesPath), exported)],
     ["docs/reference/map-options.md", mapOptionsPage()],
     ["docs/reference/python-api.md", pythonPage(readPythonApi())],
     ["python/src/acme_js/_keywords.py", pythonKeywords()],

@@ -41,11 +41,12 @@ it("every export, member, command, setting and error code has a description", ()
 
 it.for([
   ["api/README", ["| [Parallel maps](maps.md) | [`ParallelMap`](maps.md#parallelmap), "]],
-  ["api/client", ["## asCompleted()", "### `Client.submit()`", "](#future)", "](errors.md#"]],
-  ["api/batch-systems", ["| `walltime?` |"]],
-  ["commands", ["## acme map", "## acme jobs clean", "## acme-worker doctor"]],
+  ["api/client", ["## asCompleted()", "### `Client.submit()`", "](#future)", "](../errors.md#"]],
+  ["api/batch-systems", ["| `walltime?: "]],
+  ["api/maps", ["It has the properties in the table of [`ComputeMapOptions`](#computemapoptions), except "]],
+  ["commands", ["## acme map", "## acme jobs clean", "## acme-worker doctor", "`--retries`, "]],
   ["configuration", ["| `job-cpu`, `ncpus` | `jobCpu` |", "`slurm`"]],
-  ["errors", ["| `MAP_FAILED` | [`MapError`](api/errors.md#maperror) |", "| `MODULE_MISMATCH` |"]],
+  ["errors", ["| `MAP_FAILED` | **[`MapError`](api/errors.md#maperror)** |", "<br>`exitCode`: ", "| `MODULE_MISMATCH` |"]],
   [
     "python-api",
     [
@@ -79,7 +80,7 @@ it("reports a new key, a computed key and a new variable", () => {
 
 it("reports an error class without a comment", () => {
   const sources = withSource('class NewError extends AcmeError { readonly code = "NEW"; }');
-  const { problems } = errorsPage(sources, contextOf(api, ""), () => false);
+  const { problems } = errorsPage(sources, contextOf(api, ""), () => undefined);
   expect(problems).toContainEqual(expect.stringMatching(/^NEW .* has no description$/));
 });
 
