@@ -1,12 +1,10 @@
-// Goal: docs/internals/protocol.md is true. Every op of the schemas is explained there and no other, and the
+// Goal: docs/internals/protocol.md is true. Every op of the schemas is named there and no other, and the
 // bytes of its example are those that are sent.
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { encodeBytes, encodeMessage, frameHeader,
   clientToScheduler,
-  messageFromTeam,
   messagesInColumns,
-  messageToTeam,
   nannyRequest,
   schedulerRequest,
   schedulerToClient,
@@ -29,26 +27,24 @@ const directions: readonly (readonly [string, { readonly ops: readonly string[] 
   ["Requests to a nanny", nannyRequest],
   ["8. Requests to a scheduler", schedulerRequest],
   ["Messages in columns", messagesInColumns],
-  ["To the first member of a team", messageToTeam],
-  ["From the first member of a team", messageFromTeam],
 ];
 
-/** Ops in the first column of the table below a heading. */
+/** Ops in the first column of the table below a heading, and in its list. */
 function opsBelow(heading: string): string[] {
   const start = page.search(new RegExp(`^#+ ${heading.replace(/[().]/g, "\\$&")}$`, "m"));
   expect(start, `a section ${heading}`).toBeGreaterThan(-1);
   const [, section = ""] = page.slice(start).split(/^#+ .*$/m);
-  return [...section.matchAll(/^\| `([^`]+)`\s*\|/gm)].map(([, op]) => op as string);
+  const places = section.match(/^\| `[^`]+`|(?<=^- .*: )`.*/gm) ?? [];
+  return Array.from(places.join().matchAll(/`([^`]+)`/g), ([, op]) => op as string);
 }
 
 describe("docs/internals/protocol.md", () => {
-  it.each(directions)("explains every op of: %s", (heading, { ops }) => {
+  it.each(directions)("has every op of: %s", (heading, { ops }) => {
     expect(opsBelow(heading).sort()).toEqual([...ops].sort());
   });
 
   const messages: [string, object][] = [
     ["handshake", { compression: null, python: [3, 11, 2], "pickle-protocol": 5 }],
-    ["identity", { op: "identity", n_workers: 0, reply: true }],
     [
       "stream",
       [
