@@ -1,4 +1,4 @@
-// The figures that people read first. The tables and the chart at the top of docs/benchmarks.md are from
+// The figures that people read first. The tables at the top of docs/benchmarks.md are from
 // one run in e2e/results/bench.md, and the page's other sections have runs of their own. The README's
 // table repeats one row of that page for each kind of use. Measures nothing.
 import { readFileSync, writeFileSync } from "node:fs";
@@ -30,8 +30,6 @@ const jobs: readonly Headline[] = [
   ["SLURM: 200 calls of 2 s", "allocation-short", completion, jobqueue],
   ["SLURM: 30 calls of 5 to 60 s", "allocation-tail", completion, array],
   ["SLURM: 30 calls of 5 to 60 s", "allocation-tail", completion, jobqueue],
-  ["JavaScript function, 30 results of 50 MB", "results-50mb", time, acme],
-  ["the same, linked and not synced", "results-50mb", "linked, unsynced (s)", acme],
   ["2,000 short programs", "programs", "time (ms/program)", ["hyperqueue", "HyperQueue"]],
   ["Dask program: a pipeline", "python-pipeline", time, dask],
   ["Dask program: the client's own data", "python-inputs", time, dask],
@@ -57,6 +55,13 @@ const overheads: readonly Headline[] = [
   ["memory of an idle worker", "idle", "worker (MB)", dask],
 ];
 
+const largeResults: Headline = [
+  "Python: 30 results of 50 MB",
+  "storage-50mb",
+  "Python (s)",
+  ["dask", "ACME", "returned (s)"],
+];
+
 const kindsOfUse: readonly Headline[] = [
   [
     "Python: a later map of 8 trivial calls",
@@ -65,7 +70,7 @@ const kindsOfUse: readonly Headline[] = [
     ["joblib", "joblib with `Memory`"],
   ],
   ["Python: 500 tiny results, from the shell", "storage-tiny", "from the shell (s)", acme],
-  ["Python: 30 results of 50 MB", "storage-50mb", "Python (s)", ["dask", "ACME", "returned (s)"]],
+  largeResults,
   [
     "scikit-learn: a search of 100 fits",
     "grid-search",
@@ -117,12 +122,16 @@ const tableOf = (rows: readonly Row[]): string =>
     ...rows.map(({ cells }) => cells),
   ]);
 
-function readmeParagraphs(): string[] {
-  const sections = new Map(
+/** The sections of all suites' records. */
+const allSections = (): Sections =>
+  new Map(
     recordedSuites.flatMap(({ record, workloads }) =>
       [...readSections(summaryPath(record))].filter(([workload]) => workloads.includes(workload)),
     ),
   );
+
+function readmeParagraphs(): string[] {
+  const sections = allSections();
   const machines = new Set(
     kindsOfUse.flatMap(([, workload]) => fieldIn(sections.get(workload) ?? "", "machine")),
   );
@@ -152,7 +161,10 @@ export function headlineFiles(): Map<string, string> {
   return new Map([
     ["docs/benchmarks.md", withParts("docs/benchmarks.md", parts)],
     ["README.md", withParts("README.md", { headlines: readmeParagraphs() })],
-    ["docs/images/benchmarks.svg", ratioChart(ofJobs)],
+    [
+      "docs/images/benchmarks.svg",
+      ratioChart([...ofJobs, ...rowsOf(allSections(), [largeResults])]),
+    ],
   ]);
 }
 

@@ -6,12 +6,7 @@ import { measuredMedian, type OwnSuite, type Sections } from "./own-suite.js";
 import { format } from "./table.js";
 
 type Peer = readonly [label: string, system: string, figure: string];
-type Comparison = readonly [
-  what: string,
-  workload: string,
-  ours: string,
-  peer: Peer,
-];
+type Comparison = readonly [what: string, workload: string, ours: string, peer: Peer];
 
 const languages = ["JavaScript", "Python"];
 const fromShell = "from the shell (s)";
@@ -69,7 +64,13 @@ function rowsOf(sections: Sections, comparisons: readonly Comparison[]): string[
   return comparisons.map(([what, workload, figure, [label, system, itsFigure]]) => {
     const ours = measuredMedian(sections, workload, figure);
     const theirs = measuredMedian(sections, workload, itsFigure, system);
-    return [what, `${format(ours)} s`, label, `${format(theirs)} s`, `${(theirs / ours).toFixed(2)}×`];
+    return [
+      what,
+      `${format(ours)} s`,
+      label,
+      `${format(theirs)} s`,
+      `${(theirs / ours).toFixed(2)}×`,
+    ];
   });
 }
 

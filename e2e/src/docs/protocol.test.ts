@@ -2,8 +2,11 @@
 // bytes of its example are those that are sent.
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { encodeBytes, encodeMessage, frameHeader,
+import {
   clientToScheduler,
+  encodeBytes,
+  encodeMessage,
+  frameHeader,
   messagesInColumns,
   nannyRequest,
   schedulerRequest,

@@ -66,7 +66,8 @@ export function entryBlocks(entry: Declaration, context: Context): string[] {
     table(["Property", "Description"], rows),
     ...[...byHome].map(([home, properties]) => sharedProperties(home, properties, context)),
     ...own.flatMap((one) => examplesOf(commentOf(one))),
-    ...methods.flatMap((method) => methodBlocks(entry, method, context)),
+    ...briefMethods(methods, context),
+    ...methods.filter((one) => !isBrief(one)).flatMap((one) => methodBlocks(entry, one, context)),
   ];
 }
 
@@ -82,7 +83,8 @@ function sharedProperties(home: string, properties: Declaration[], context: Cont
     .filter((name) => !names.includes(name));
   const list = (some: string[]) => some.map(code).join(", ");
   const link = linkTo(home, context);
-  if (names.length <= Math.max(missing.length, fewNames)) return `It has ${list(names)} of ${link}.`;
+  if (names.length <= Math.max(missing.length, fewNames))
+    return `It has ${list(names)} of ${link}.`;
   const except = missing.length === 0 ? "" : `, except ${list(missing)}`;
   return `It has the properties in the table of ${link}${except}.`;
 }
@@ -100,7 +102,7 @@ function membersOf(entry: Declaration, { links }: Pick<Context, "links">): Decla
     if (kind === Kind.Constructor) return !isError && commentOf(member) !== undefined;
     if (flags.isInherited && ofParents.has(name)) return false;
     if (isError && (name === "code" || name === "name")) return false;
-    return !/^[[_]/.test(name) || /^\[(async)?(iterator|dispose)\]$/i.test(name);
+    return !/^[[_]/.test(name) || statements.has(name);
   });
 }
 
@@ -121,7 +123,8 @@ function declarationOf(entry: Declaration, context: Context): string {
   if (entry.kind === Kind.Variable) return fenced("ts", `const ${name}: ${entry.type}`);
   if (entry.type !== undefined) {
     // A computed type is explained by its comment, and an object by its table.
-    const isSpelledOut = !/ extends .* \? | in keyof /.test(`${entry.type}`) && fieldsOf(entry.type).length === 0;
+    const isSpelledOut =
+      !/ extends .* \? | in keyof /.test(`${entry.type}`) && fieldsOf(entry.type).length === 0;
     const isUnion = entry.type.type === "union";
     return fenced("ts", `type ${name} = ${isSpelledOut || isUnion ? entry.type : "…"}`);
   }
@@ -155,22 +158,56 @@ function propertyRows(member: Declaration, owners: string[], context: Context): 
   ];
 }
 
-const typeText = (type: SomeType | undefined, isOptional: boolean): string =>
-  type?.type === "union" && isOptional
-    ? `${type}`.replace(/^undefined \| | \| undefined$/, "")
-    : `${type}`;
+/** Without the default arguments that the compiler adds to `Iterable`. */
+function typeText(type: SomeType | undefined, isOptional: boolean): string {
+  const text = `${type}`.replaceAll(", any, any>", ">");
+  return type?.type === "union" && isOptional
+    ? text.replace(/^undefined \| | \| undefined$/, "")
+    : text;
+}
 
 /** The name in a type that is one name, or a list of one. It may be that of an export. */
 const exportIn = (type: SomeType | undefined, isOptional: boolean): string =>
   /^(?:readonly )?(\w+)(?:<.*>|\[\])?$/.exec(typeText(type, isOptional))?.[1] ?? "";
 
+/** What calls each method that programs do not call by name. */
+const statements: ReadonlyMap<string, string> = new Map([
+  ["[asyncDispose]", "await using"],
+  ["[dispose]", "using"],
+  ["[asyncIterator]", "for await"],
+  ["[iterator]", "for … of"],
+]);
+
+/** The class whose method of the same name a comment only refers to, as in "Starts it; see {@link A.start}." */
+function modelOf(method: Declaration): string | undefined {
+  const [text, link, end] = commentOf(method)?.summary ?? [];
+  const [owner, name] = link?.text.trim().split(".") ?? [];
+  const onlyRefers = text?.text.endsWith("; see ") && name === method.name && end?.text === ".";
+  return onlyRefers ? owner : undefined;
+}
+
+const isBrief = (method: Declaration): boolean =>
+  statements.has(method.name) || modelOf(method) !== undefined;
+
+/** A sentence each for the methods that need no section of their own. */
+function briefMethods(methods: readonly Declaration[], context: Context): string[] {
+  const used = methods.flatMap(({ name }) => statements.get(name) ?? []).map(code);
+  const models = new Set(methods.flatMap((method) => modelOf(method) ?? []));
+  const alike = [...models].map((model) => {
+    const names = methods
+      .filter((one) => modelOf(one) === model)
+      .map(({ name }) => code(`${name}()`));
+    return `It has ${names.join(" and ")} like ${linkTo(model, context)}.`;
+  });
+  return [used.length === 0 ? "" : `It works with ${used.join(" and ")}.`, ...alike];
+}
+
 function methodBlocks(owner: Declaration, method: Declaration, context: Context): string[] {
   const isConstructor = method.kind === Kind.Constructor;
-  const own = method.name.replace(/^\[/, "[Symbol.");
   const name = isConstructor
     ? `new ${owner.name}`
-    : `${method.flags.isStatic ? "static " : ""}${own}`;
-  const title = isConstructor ? name : `${owner.name}${own.startsWith("[") ? "" : "."}${own}`;
+    : `${method.flags.isStatic ? "static " : ""}${method.name}`;
+  const title = isConstructor ? name : `${owner.name}.${method.name}`;
   return [`### ${code(`${title}()`)}`, ...callable(method, name, context, title)];
 }
 
@@ -199,10 +236,14 @@ function signatureBlocks(overloads: Signature[], name: string, context: Context)
     const text = summaryOf(one.comment, context).replace(/\s*\n\s*/g, " ");
     return text === "" ? [] : [`- ${code(parameterName(one))}: ${text}`];
   });
+  // The types of this page are further down, so only those of other pages get a link.
   const types = parameters
     .map((one) => exportIn(one.type, one.flags.isOptional))
-    .filter((type) => context.links.has(type));
-  const seeAlso = types.length === 0 ? "" : ` See ${[...new Set(types)].map((type) => linkTo(type, context)).join(", ")}.`;
+    .filter((type) => context.links.get(type)?.startsWith("#") === false);
+  const seeAlso =
+    types.length === 0
+      ? ""
+      : ` See ${[...new Set(types)].map((type) => linkTo(type, context)).join(", ")}.`;
   return [
     fenced("ts", overloads.map((one) => signatureText(one, name)).join("\n")),
     `${summaryOf(comment, context)}${seeAlso}`.trim(),

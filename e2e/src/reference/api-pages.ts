@@ -3,7 +3,16 @@
 import { posix } from "node:path";
 import { type DeclarationReflection as Declaration, ReflectionKind as Kind } from "typedoc";
 import { fromRoot } from "../code-rules/repository.js";
-import { type Context, entryBlocks, headingOf, identityOf, isErrorClass, isPlainError, linkTo, propertiesOf } from "./api-entry.js";
+import {
+  type Context,
+  entryBlocks,
+  headingOf,
+  identityOf,
+  isErrorClass,
+  isPlainError,
+  linkTo,
+  propertiesOf,
+} from "./api-entry.js";
 import type { Api } from "./api-model.js";
 import { errorAreaOf, errorCodesPath, type Topic, topicOf, topics } from "./api-topics.js";
 import { anchorOf, anchorsFor, code, type Page, pageText, prose, table } from "./markdown.js";
@@ -17,7 +26,8 @@ const introduction = `Everything that \`@acme/acme\` exports. The examples are e
 const pathOf = ({ name }: Topic): string => `docs/reference/api/${name}.md`;
 
 /** The file that declares an export, from the root. */
-export const sourceOf = (entry: Declaration): string => fromRoot(entry.sources?.[0]?.fullFileName ?? "");
+export const sourceOf = (entry: Declaration): string =>
+  fromRoot(entry.sources?.[0]?.fullFileName ?? "");
 
 const topicOfEntry = (entry: Declaration): Topic | undefined =>
   topicOf(sourceOf(entry), isErrorClass(entry));
@@ -43,7 +53,8 @@ function entriesOf({ project, deprecated }: Api, topic: Topic | undefined): Decl
 
 /** For writing links to exports. @param from - the page that has the links, from the root */
 export function contextOf(api: Api, from: string): Context {
-  const relative = (path: string) => (path === from ? "" : posix.relative(posix.dirname(from), path));
+  const relative = (path: string) =>
+    path === from ? "" : posix.relative(posix.dirname(from), path);
   const links = topics.flatMap((topic) => {
     const entries = entriesOf(api, topic);
     const headed = entries.filter((entry) => !isPlainError(entry));

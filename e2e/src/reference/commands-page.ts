@@ -67,7 +67,9 @@ function helpBlocks({ name, text }: Help, ofMap: readonly string[]): string[] {
   return [
     `## ${name}`,
     fenced("text", withoutEmptyGroups.trimEnd()),
-    shared.length === 0 ? "" : `It also takes these options of [\`acme map\`](#acme-map): ${shared.join(", ")}.`,
+    shared.length === 0
+      ? ""
+      : `It also takes these options of [\`acme map\`](#acme-map): ${shared.join(", ")}.`,
   ];
 }
 

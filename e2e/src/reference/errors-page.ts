@@ -2,7 +2,14 @@
 // Reads syntax only, with TypeDoc's TypeScript: most of these classes are not in the API's model.
 import { type DeclarationReflection as Declaration, TypeScript as ts } from "typedoc";
 import type { SourceFile } from "../code-rules/repository.js";
-import { type Context, commentOf, isPlainError, linkTo, propertiesOf, summaryOf } from "./api-entry.js";
+import {
+  type Context,
+  commentOf,
+  isPlainError,
+  linkTo,
+  propertiesOf,
+  summaryOf,
+} from "./api-entry.js";
 import { errorAreaOf, errorAreas } from "./api-topics.js";
 import { meanings } from "./error-meanings.js";
 import { code, fenced, type Page, pageText, prose, table } from "./markdown.js";
@@ -49,7 +56,9 @@ function codesIn({ path, text }: SourceFile): ErrorCode[] {
 function firstParagraph(node: ts.Node): string {
   const comment = ts.getJSDocCommentsAndTags(node).find(ts.isJSDoc)?.comment;
   const [first = ""] = (ts.getTextOfJSDocComment(comment) ?? "").split("\n\n");
-  const text = first.replace(/^Thrown (?:when|if) (.)/, (_, letter: string) => letter.toUpperCase());
+  const text = first.replace(/^Thrown (?:when|if) (.)/, (_, letter: string) =>
+    letter.toUpperCase(),
+  );
   return prose(text.replace(/\{@link ([^}]+?) ?\}/g, "`$1`"));
 }
 

@@ -23,7 +23,7 @@ export function mapOptionsPage(): Page {
     "# Map options",
     "The names of each option in JavaScript, on the command line and in Python. " +
       "[`acme map`](commands.md#acme-map) says briefly what they mean, and the " +
- "[API](api/maps.md#computemapoptions) in full. " +
+      "[API](api/maps.md#computemapoptions) in full. " +
       "Where a name ends in `Ms`, the flag and the keyword take seconds.",
     "A resumed run reuses the options that are marked as kept, unless you give other values. Its seed, the layout " +
       "of its results and its ignored files are part of the run itself.",

@@ -1,7 +1,7 @@
 // Converts a docstring to Markdown. It knows what ours use: paragraphs, examples, indented code, and those
 // sections of NumPy's style that list names, such as Parameters and Raises.
 import { posix } from "node:path";
-import { code, fenced, prose, table } from "./markdown.js";
+import { code, fenced, prose } from "./markdown.js";
 
 /** The anchor of each public name, such as `Run` or `Run.wait`. */
 export type Anchors = ReadonlyMap<string, string>;
@@ -17,13 +17,14 @@ export function docstringBlocks(doc: string, anchors: Anchors): string[] {
 
 /** Each item is a line of names, followed by an indented description. */
 function section(title: string, body: string, anchors: Anchors): string {
-  const rows = body.split(/\n(?=\S)/).map((item) => {
+  const items = body.split(/\n(?=\S)/).map((item) => {
     const [head = "", ...description] = item.split("\n");
     const names = head.replace(/:$/, "").split(", ");
     const shown = names.map((name) => (title === "Raises" ? nameLink(name, anchors) : code(name)));
-    return [shown.join(", "), inlineText(description.join("\n"), anchors)];
+    const label = `${title === "Raises" ? "Raises " : ""}${shown.join(", ")}`;
+    return `- ${label}: ${inlineText(description.join("\n"), anchors)}`;
   });
-  return table([title, "Description"], rows);
+  return items.join("\n");
 }
 
 /** Plain code if the name is not on the page. */

@@ -71,15 +71,14 @@ function declarationOf(entry: Entry, anchors: Anchors): string {
 
 function entryBlocks(entry: Entry, level: string, anchors: Anchors): string[] {
   const attributes = membersOf(entry, "variable").map(({ name, type, doc }) => [
-    code(name),
-    nameLink(type, anchors),
+    nameLink(type, anchors, `${name}: ${type}`),
     inlineText(doc, anchors),
   ]);
   return [
     `${level} ${code(headingOf(entry))}`,
     declarationOf(entry, anchors),
     ...docstringBlocks(entry.doc, anchors),
-    table(["Attribute", "Type", "Description"], attributes),
+    table(["Attribute", "Description"], attributes),
     ...methodsOf(entry).flatMap((method) => entryBlocks(method, `${level}#`, anchors)),
   ];
 }

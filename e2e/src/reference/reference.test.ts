@@ -42,18 +42,31 @@ it("every export, member, command, setting and error code has a description", ()
 it.for([
   ["api/README", ["| [Parallel maps](maps.md) | [`ParallelMap`](maps.md#parallelmap), "]],
   ["api/client", ["## asCompleted()", "### `Client.submit()`", "](#future)", "](../errors.md#"]],
-  ["api/batch-systems", ["| `walltime?: "]],
-  ["api/maps", ["It has the properties in the table of [`ComputeMapOptions`](#computemapoptions), except "]],
+  [
+    "api/batch-systems",
+    ["| `walltime?: ", "`start()` and `attach()` like [`SLURMCluster`]", "with `await using`"],
+  ],
+  [
+    "api/maps",
+    ["It has the properties in the table of [`ComputeMapOptions`](#computemapoptions), except "],
+  ],
   ["commands", ["## acme map", "## acme jobs clean", "## acme-worker doctor", "`--retries`, "]],
   ["configuration", ["| `job-cpu`, `ncpus` | `jobCpu` |", "`slurm`"]],
-  ["errors", ["| `MAP_FAILED` | **[`MapError`](api/errors.md#maperror)** |", "<br>`exitCode`: ", "| `MODULE_MISMATCH` |"]],
+  [
+    "errors",
+    [
+      "| `MAP_FAILED` | **[`MapError`](api/errors.md#maperror)** |",
+      "<br>`exitCode`: ",
+      "| `MODULE_MISMATCH` |",
+    ],
+  ],
   [
     "python-api",
     [
       "ParallelMap(func: Callable[..., Any], /, *args: Any, **keywords: Any)",
       "Run.resume(*, detach: bool = False, **options: Any) -> Run",
-      "| `failed` | `list[int]` |",
-      "| [`MapError`](#maperror) | If calls have failed.",
+      "| `failed: list[int]` |",
+      "- Raises [`MapError`](#maperror): If calls have failed.",
       "```pycon\n>>> pmap.debug(5)\n```",
       "[`Run.table()`](#runtable)",
       "## acme_abcpy",
