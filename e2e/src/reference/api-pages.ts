@@ -128,7 +128,7 @@ function topicPage(api: Api, topic: Topic): Page {
   const entries = all.filter((entry) => !isPlainError(entry));
   const text = pageText(source, [
     `# ${topic.title}`,
-    "Part of the [JavaScript API](README.md). Import these names from `@acme/acme`.",
+    "Part of the [JavaScript API](README.md).",
     entries.length < all.length ? "[Error codes](../errors.md) has the other error classes." : "",
     ...entries.flatMap((entry) => entryBlocks(entry, context)),
   ]);

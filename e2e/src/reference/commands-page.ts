@@ -63,7 +63,8 @@ function helpBlocks({ name, text }: Help, ofMap: readonly string[]): string[] {
     shared.push(code(flag));
     return "";
   });
-  const withoutEmptyGroups = rest.replace(/^\S.*:\n(?:\n|(?![\s\S]))/gm, "");
+  // The subcommands of a subcommand follow it directly.
+  const withoutEmptyGroups = rest.replace(/^Commands:\n(?: .*\n)+/m, "").replace(/^\S.*:\n(?:\n|(?![\s\S]))/gm, "");
   return [
     `## ${name}`,
     fenced("text", withoutEmptyGroups.trimEnd()),

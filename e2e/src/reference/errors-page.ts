@@ -25,6 +25,9 @@ const example = `try {
   console.error(error.message);
 }`;
 
+/** How a comment says that acme itself handles the error. */
+const isInternal = /users never see it/i;
+
 interface ErrorCode {
   readonly code: string;
   readonly className: string;
@@ -85,7 +88,7 @@ export function errorsPage(
   const codes = sources.flatMap(codesIn).sort((a, b) => a.code.localeCompare(b.code, "en"));
   const sections = errorAreas.flatMap((area) => {
     const rows = codes
-      .filter(({ path }) => errorAreaOf(path) === area)
+      .filter(({ path, description }) => errorAreaOf(path) === area && !isInternal.test(description))
       .map((one) => [code(one.code), ...cellsOf(one, exported(one.className, one.path), context)]);
     return [`## ${area}`, table(["Code", "Class", "Meaning"], rows)];
   });

@@ -3,7 +3,8 @@ import { anchorOf, code, fenced, type Page, pageText, table } from "./markdown.j
 import { type Anchors, docstringBlocks, inlineText, nameLink } from "./python-docstring.js";
 import type { PythonEntry as Entry, PythonModule } from "./python-model.js";
 
-const introduction = `The public names of the Python package. \`help()\` shows the same text. To get started, read
+const introduction = `The public names of the Python package, which are in \`acme_js\` unless their heading names a module.
+\`help()\` shows the same text. To get started, read
 [Notebooks and Python scripts](../guide/notebooks.md).
 [The Python package](python-front.md) has the options and rules.`;
 
@@ -29,7 +30,7 @@ function topicsOf({ name, doc, entries }: PythonModule): Topic[] {
     entries.filter((entry) => entry.module === module).sort((a, b) => a.line - b.line);
   return topicsOfMain.map(([title, guide, modules]) => ({
     title,
-    doc: `Import these names from \`acme_js\`. See also [the guide](../guide/${guide}.md).`,
+    doc: `See also [the guide](../guide/${guide}.md).`,
     entries: modules.flatMap(definedIn),
   }));
 }
