@@ -15,8 +15,6 @@ const entry = "packages/acme/src/index.ts";
 
 export interface Api {
   readonly project: ProjectReflection;
-  /** Names that the index marks as deprecated, with the reason. */
-  readonly deprecated: ReadonlyMap<string, string>;
   /** Every name that the index lists. */
   readonly names: readonly string[];
 }
@@ -54,9 +52,5 @@ function readIndex(): Omit<Api, "project"> {
     .flatMap(({ exportClause: clause }) =>
       clause !== undefined && ts.isNamedExports(clause) ? [...clause.elements] : [],
     );
-  const deprecated = listed.flatMap((one) => {
-    const tag = ts.getJSDocDeprecatedTag(one);
-    return tag ? [[one.name.text, ts.getTextOfJSDocComment(tag.comment) ?? ""] as const] : [];
-  });
-  return { names: listed.map(({ name }) => name.text), deprecated: new Map(deprecated) };
+  return { names: listed.map(({ name }) => name.text) };
 }

@@ -15,7 +15,7 @@ import {
 } from "./api-entry.js";
 import type { Api } from "./api-model.js";
 import { errorAreaOf, errorCodesPath, type Topic, topicOf, topics } from "./api-topics.js";
-import { anchorOf, anchorsFor, code, type Page, pageText, prose, table } from "./markdown.js";
+import { anchorOf, anchorsFor, type Page, pageText, table } from "./markdown.js";
 
 const source = "the TSDoc comments in packages/*/src";
 const indexPath = "docs/reference/api/README.md";
@@ -45,9 +45,9 @@ function rank(entry: Declaration): number {
 }
 
 /** The exports of a topic in the order of its page, or those that have no topic. */
-function entriesOf({ project, deprecated }: Api, topic: Topic | undefined): Declaration[] {
+function entriesOf({ project }: Api, topic: Topic | undefined): Declaration[] {
   return (project.children ?? [])
-    .filter((entry) => !deprecated.has(entry.name) && topicOfEntry(entry) === topic)
+    .filter((entry) => topicOfEntry(entry) === topic)
     .sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, "en"));
 }
 
@@ -104,20 +104,17 @@ function indexPage(api: Api): Page {
     `[${topic.title}](${topic.name}.md)`,
     linkList(entriesOf(api, topic).filter(isListed), context),
   ]);
-  const deprecated = [...api.deprecated].map(([name, why]) => [code(name), prose(why)]);
   const text = pageText(source, [
     "# JavaScript API",
     introduction,
     table(["Topic", "Classes and functions"], rows),
-    "## Deprecated exports",
-    table(["Name", "Note"], deprecated),
   ]);
   const found = new Set((api.project.children ?? []).map(({ name }) => name));
-  const lost = api.names.filter((name) => !found.has(name) && !api.deprecated.has(name));
+  const lost = api.names.filter((name) => !found.has(name));
   const unsorted = entriesOf(api, undefined);
   const problems = [
     ...unsorted.map(({ name }) => `${name} has no topic in e2e/src/reference/api-topics.ts`),
-    ...lost.map((name) => `${name} is exported but @internal: mark it as deprecated in the index`),
+    ...lost.map((name) => `${name} is exported but @internal`),
   ];
   return { text, problems };
 }

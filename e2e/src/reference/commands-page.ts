@@ -64,7 +64,9 @@ function helpBlocks({ name, text }: Help, ofMap: readonly string[]): string[] {
     return "";
   });
   // The subcommands of a subcommand follow it directly.
-  const withoutEmptyGroups = rest.replace(/^Commands:\n(?: .*\n)+/m, "").replace(/^\S.*:\n(?:\n|(?![\s\S]))/gm, "");
+  const withoutEmptyGroups = rest
+    .replace(/^Commands:\n(?: .*\n)+/m, "")
+    .replace(/^\S.*:\n(?:\n|(?![\s\S]))/gm, "");
   return [
     `## ${name}`,
     fenced("text", withoutEmptyGroups.trimEnd()),

@@ -88,7 +88,9 @@ export function errorsPage(
   const codes = sources.flatMap(codesIn).sort((a, b) => a.code.localeCompare(b.code, "en"));
   const sections = errorAreas.flatMap((area) => {
     const rows = codes
-      .filter(({ path, description }) => errorAreaOf(path) === area && !isInternal.test(description))
+      .filter(
+        ({ path, description }) => errorAreaOf(path) === area && !isInternal.test(description),
+      )
       .map((one) => [code(one.code), ...cellsOf(one, exported(one.className, one.path), context)]);
     return [`## ${area}`, table(["Code", "Class", "Meaning"], rows)];
   });
