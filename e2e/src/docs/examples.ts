@@ -130,7 +130,8 @@ export class ExampleFolder implements Disposable {
     const bin = join(repositoryRoot, "e2e/node_modules/.bin");
     const path = [bin, ...(env.PATH ?? "").split(":")];
     if (/\bh5py\b/.test(text)) path.unshift(this.#reader(context, text));
-    else if (/\bsklearn\b/.test(text)) path.unshift(dirname(installShared("scikit-learn").python));
+    else if (/\b(sklearn|scipy)\b/.test(text))
+      path.unshift(dirname(installShared("scikit-learn").python));
     else if (/python|dask|acme_js/i.test(text)) path.unshift(dirname(pythonFor(context)));
     if (/slurm|srun|sbatch/i.test(text)) {
       const farm = await slurmFarm(context);

@@ -3,8 +3,8 @@ import { anchorOf, code, fenced, type Page, pageText, table } from "./markdown.j
 import { type Anchors, docstringBlocks, inlineText, nameLink } from "./python-docstring.js";
 import type { PythonEntry as Entry, PythonModule } from "./python-model.js";
 
-const introduction = `The public names of the Python package, which are in \`acme_js\` unless their heading names a module.
-\`help()\` shows the same text. To get started, read
+const introduction = `The public names of the Python package, which are in \`acme_js\` unless their
+heading names a module. \`help()\` shows the same text. To get started, read
 [Notebooks and Python scripts](../guide/notebooks.md).
 [The Python package](python-front.md) has the options and rules.`;
 
