@@ -26,6 +26,7 @@ overrides:
 catalog:
   "@biomejs/biome": 2.6.11
   "@dagrejs/dagre": 3.1.5
+  "@exodus/bytes": 1.16.0
   "@observablehq/plot": 0.6.19
   "@rgrove/parse-xml": 4.2.3
   "@sveltejs/acorn-typescript": 1.0.13

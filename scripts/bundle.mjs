@@ -52,6 +52,12 @@ const whole = {
  */
 const carried = { worker: ["commander", "pino"] };
 
+/**
+ * Libraries that are ES modules, and that a package loads late with `require`, which Node 22 allows only from
+ * 22.12 on. Each becomes one CommonJS file beside the bundles, which also loads in half the time.
+ */
+const converted = { "@exodus/bytes/encoding-lite.js": "encodings" };
+
 /** The programs that start with Node's compile cache, by the name of their bundle. */
 const cached = ["cli", "process-main", "scheduler-thread", "thread-main", "worker-process"];
 
@@ -295,6 +301,7 @@ async function bundle({
   isWhole = false,
   isProgram = isWhole,
 }) {
+  const libraries = new Map();
   const { outputFiles, metafile } = await build({
     metafile: true,
     absWorkingDir: root,
@@ -305,7 +312,8 @@ async function bundle({
     // else in the process uses.
     ...(inside.length === 0 && !isWhole
       ? { packages: "external" }
-      : { external: external.flatMap((each) => [each, `${each}/*`]), plugins: [required(inside)] }),
+      : { external: external.flatMap((each) => [each, `${each}/*`]) }),
+    plugins: [redirected(libraries), ...(inside.length === 0 ? [] : [required(inside)])],
     ...(isWhole ? asCommonJs : { splitting: true, chunkNames: "part-[hash]", format: "esm" }),
     ...(inside.length === 0 || isWhole ? {} : { banner: { js: requireBanner } }),
     ...(isProgram ? compact : {}),
@@ -319,6 +327,15 @@ async function bundle({
   const files = outputFiles.map(({ path, text }) => [basename(path), withClassNames(text)]);
   const notices = noticesOf(root, Object.keys(metafile.inputs));
   if (notices !== "") files.push([`${entries[0][0]}.third-party.txt`, notices]);
+  for (const [library, owner] of libraries) {
+    const program = {
+      root: owner,
+      target,
+      entries: [[converted[library], library]],
+      isWhole: true,
+    };
+    files.push(...(await bundle({ ...program, inside: [], external: [] })));
+  }
   return files;
 }
 
@@ -364,6 +381,26 @@ function required(inside) {
         const text = readFileSync(path, "utf8");
         if (!late.test(text)) return undefined;
         const contents = text.replace("const require = createRequire(import.meta.url);", "");
+        return { contents, loader: "ts" };
+      });
+    },
+  };
+}
+
+/** Makes modules require the converted libraries, and notes each in `libraries` with the package that has it. */
+function redirected(libraries) {
+  return {
+    name: "redirected",
+    setup({ onLoad }) {
+      onLoad({ filter: /[\\/]src[\\/].*\.ts$/ }, ({ path }) => {
+        const text = readFileSync(path, "utf8");
+        const library = Object.keys(converted).find((each) => text.includes(`require("${each}")`));
+        if (library === undefined) return undefined;
+        libraries.set(library, path.slice(0, path.lastIndexOf("/src/")));
+        const contents = text.replace(
+          `require("${library}")`,
+          `require("./${converted[library]}.cjs")`,
+        );
         return { contents, loader: "ts" };
       });
     },

@@ -6,7 +6,7 @@ const brand: unique symbol = Symbol.for("acme.error") as never;
 /**
  * - `CONFIG_UNREADABLE`: the file named by `ACME_CONFIG` is missing or cannot be read
  * - `CONFIG_SYNTAX`: a file is not valid YAML or JSON
- * - `TEXT_ENCODING`: a file is neither UTF-8 nor UTF-16, and its encoding cannot be detected
+ * - `TEXT_ENCODING`: a file is not text in an encoding that is read
  * - `CONFIG_NOT_A_MAP`: a file or section is not a mapping of names to values
  * - `CONFIG_MISSING`: a setting without a default is not set
  * - `CONFIG_VALUE`: a value has the wrong type, or is not a valid size or duration

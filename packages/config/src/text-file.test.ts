@@ -1,4 +1,4 @@
-// Text as Excel, Windows and editors save it, and encodings that cannot be distinguished.
+// Text as Excel, Windows and editors save it, and files that are not text.
 import { expect, it } from "vitest";
 import { parseConfigText } from "./files.js";
 import { toPlainValue } from "./settings-tree.js";
@@ -12,8 +12,6 @@ it.each([
   ["UTF-8 with a mark", Buffer.from("\ufeffMüller\n")],
   ["UTF-16", Buffer.from("\ufeffMüller\n", "utf16le")],
   ["UTF-16, the other order", big("\ufeffMüller\n")],
-  ["UTF-16 without a mark", Buffer.from("Müller\n", "utf16le")],
-  ["UTF-16 without a mark, the other order", big("Müller\n")],
 ])("reads %s without a warning", (_, bytes) => {
   expect(read(bytes)).toEqual({ text: "Müller\n", doubt: undefined });
 });
@@ -31,9 +29,7 @@ it("reads Windows-1252, and quotes a line so that the user can check it", () => 
 });
 
 it.each([
-  ["Cyrillic", Buffer.from([0x0a, 0xc3, 0xe5, 0xec, 0xee])],
-  ["Chinese", Buffer.from([0x0a, 0xb0, 0xa1, 0xec, 0xb6])],
-  ["a stray byte among UTF-8", Buffer.concat([Buffer.from("é\n"), Buffer.from([0xe9])])],
+  ["UTF-16 without a mark", Buffer.from("\nMüller", "utf16le")],
   ["no text at all", Buffer.from([0x50, 0x0a, 0x00, 0xff, 0x41, 0x42, 0x43, 0x44, 0x45])],
 ])("refuses %s with its line and advice", (_, bytes) => {
   expect(() => read(bytes)).toThrow(
@@ -41,6 +37,19 @@ it.each([
   );
   expect(() => read(bytes)).toThrow(/save the file as UTF-8 .*\(s\.txt:2\)$/);
 });
+
+it.each(["ü", "José", "Straße", "37°C", "BMI,name\r\n23,Søren\r\n"])(
+  "reads %j, which detectors misread, in each encoding of Excel",
+  (text) => {
+    const files = [
+      Buffer.from(text),
+      Buffer.from(`\ufeff${text}`),
+      Buffer.from(`\ufeff${text}`, "utf16le"),
+      Buffer.from(text, "latin1"),
+    ];
+    expect(files.map((bytes) => read(bytes).text)).toEqual([text, text, text, text]);
+  },
+);
 
 it("an empty file is an empty text", () => {
   expect(read(Buffer.alloc(0)).text).toBe("");

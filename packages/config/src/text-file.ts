@@ -1,7 +1,15 @@
 // Decodes text files in the encodings that users commonly have: UTF-8 with or without a byte-order mark,
 // UTF-16 and Windows-1252. All files written by users should be read through this module.
+import { isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { ConfigError } from "./errors.js";
+
+// The library is loaded on demand: many programs read no text file.
+const require = createRequire(import.meta.url);
+const encodings = () =>
+  // biome-ignore lint/correctness/noUndeclaredDependencies: the bundle has its own copy.
+  require("@exodus/bytes/encoding-lite.js") as typeof import("@exodus/bytes/encoding-lite.js");
 
 /** A decoded text file. */
 export interface TextFile {
@@ -12,10 +20,10 @@ export interface TextFile {
 }
 
 /**
- * Reads a text file as UTF-8 or UTF-16. Falls back to Windows-1252, with a warning in `doubt`.
+ * Reads a text file in UTF-8, in UTF-16 with a byte-order mark, or in Windows-1252, with a warning in `doubt`.
  *
  * @param path - the file's path, or 0 for standard input
- * @throws ConfigError `TEXT_ENCODING` for any other encoding; file system errors
+ * @throws ConfigError `TEXT_ENCODING` if it is not text; file system errors
  * @example
  * ```ts
  * const { text, doubt } = readTextFile("subjects.txt");
@@ -28,9 +36,6 @@ export function readTextFile(path: string | 0): TextFile {
 
 const lineEnd = /\r\n|\r|\n/;
 
-/** Bytes 80 to 9F of Windows-1252, where Latin-1 has control characters. Spaces mark unassigned bytes. */
-const cp1252Chars = "€ ‚ƒ„…†‡ˆ‰Š‹Œ Ž  ‘’“”•–—˜™š›œ žŸ";
-
 /**
  * Decodes the content of a text file as {@link readTextFile} does.
  *
@@ -42,63 +47,33 @@ const cp1252Chars = "€ ‚ƒ„…†‡ˆ‰Š‹Œ Ž  ‘’“”•–—
  * ```
  */
 export function decodeText(bytes: Buffer, file: string): TextFile {
-  const utf16 = readUtf16(bytes);
-  if (utf16 !== undefined) return { text: utf16, doubt: undefined };
-  try {
-    const text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
-    return { text, doubt: undefined };
-  } catch {
-    return decodeCp1252(bytes, file);
-  }
-}
-
-/** Decodes UTF-16, recognized by its byte-order mark or its zero bytes. Returns undefined for other encodings. */
-function readUtf16(bytes: Buffer): string | undefined {
-  const bom = bytes.length < 2 ? 0 : bytes.readUInt16LE(0);
-  const hasBom = bom === 0xfeff || bom === 0xfffe;
-  const zeroCounts = [0, 0] as [number, number];
-  const sample = hasBom ? new Uint8Array() : bytes.subarray(0, 1_000);
-  for (const [at, byte] of sample.entries()) if (byte === 0) zeroCounts[at & 1]! += 1;
-  const [evenZeros, oddZeros] = zeroCounts;
-  const isUnmarkedUtf16 =
-    Math.max(evenZeros, oddZeros) > sample.length / 4 && Math.min(evenZeros, oddZeros) === 0;
-  if (!hasBom && !isUnmarkedUtf16) return undefined;
-  const content = bytes.subarray(hasBom ? 2 : 0, bytes.length & ~1);
-  const isBigEndian = bom === 0xfffe || evenZeros > oddZeros;
-  return (isBigEndian ? Buffer.from(content).swap16() : content).toString("utf16le");
-}
-
-/**
- * Decodes Windows-1252. Three non-ASCII bytes in a row are rejected as a sign of another code page: they
- * are rare in languages with Latin letters, but normal in other scripts.
- */
-function decodeCp1252(bytes: Buffer, file: string): TextFile {
-  // Invalid bytes become U+FFFD and valid UTF-8 is kept, which reveals a file with mixed encodings.
-  const asUtf8 = bytes.toString("utf8");
-  const line = firstInvalidLine(asUtf8);
-  const latin = bytes.toString("latin1");
-  if (/[\u0080-\ufffc]/.test(asUtf8) || /[\x81\x8d\x8f\x90\x9d\0]|[\x80-\xff]{3}/.test(latin)) {
+  // No detector chooses the encoding, since they misread tables: chardet takes "Müller" in UTF-8 for
+  // "MÃ¼ller", and jschardet takes a table whose first column is BMI for an image.
+  const encoding = encodings().getBOMEncoding(bytes) ?? (isUtf8(bytes) ? "utf-8" : "windows-1252");
+  const text = encodings().legacyHookDecode(bytes, encoding);
+  // No table or list has NUL in its first line, but binary files and UTF-16 without a mark do.
+  if (/^[^\n]*\n?\0/.test(text)) {
     throw new ConfigError(
-      "this is not UTF-8, and its encoding is unknown: save the file as UTF-8 (in Excel as " +
-        '"CSV UTF-8"), or convert it, as with iconv -f WINDOWS-1251 -t UTF-8',
-      { code: "TEXT_ENCODING", file, line },
+      'this is not text in a known encoding: save the file as UTF-8 (in Excel as "CSV UTF-8")',
+      { code: "TEXT_ENCODING", file, line: lineAt(text, text.indexOf("\0")) },
     );
   }
-  const text = latin1ToCp1252(latin);
+  return { text, doubt: encoding === "windows-1252" ? encodingWarning(text, file) : undefined };
+}
+
+/** Quotes the first line that another encoding would change, so that the user can check it. */
+function encodingWarning(text: string, file: string): string {
+  const line = lineAt(text, text.search(/[\u0080-\uffff]/));
   const lineText = (text.split(lineEnd)[line - 1] as string).trim();
   const excerpt =
     lineText.length > 60 ? /.{0,25}[\u0080-\uffff].{0,25}/.exec(lineText)?.[0] : lineText;
-  const doubt =
+  return (
     `${file} is not UTF-8 and was read as Windows-1252, so that line ${line} says ` +
-    `${JSON.stringify(excerpt)}. If that is wrong, save the file as UTF-8`;
-  return { text, doubt };
+    `${JSON.stringify(excerpt)}. If that is wrong, save the file as UTF-8`
+  );
 }
 
-const firstInvalidLine = (asUtf8: string): number =>
-  asUtf8.slice(0, asUtf8.indexOf("\ufffd")).split(lineEnd).length;
-
-const latin1ToCp1252 = (latin: string): string =>
-  latin.replaceAll(/[\x80-\x9f]/g, (code) => cp1252Chars[code.charCodeAt(0) - 0x80] as string);
+const lineAt = (text: string, index: number): number => text.slice(0, index).split(lineEnd).length;
 
 // Python source files can declare their encoding: https://peps.python.org/pep-0263.
 const pythonCoding = /^[ \t\f]*#.*?coding[:=][ \t]*([-\w.]+)/;
@@ -134,7 +109,7 @@ export function decodePython(bytes: Buffer, file: string): string {
     : normalizeEncoding(declaredEncoding ?? "utf-8");
   // `TextDecoder` treats these two encodings as the same, and some Node versions decode both incorrectly.
   if (name === "latin-1") return latin;
-  if (name === "cp1252") return latin1ToCp1252(latin);
+  if (name === "cp1252") return encodings().legacyHookDecode(bytes, name);
   try {
     return new TextDecoder(name, { fatal: true }).decode(bytes);
   } catch (cause) {
@@ -142,7 +117,8 @@ export function decodePython(bytes: Buffer, file: string): string {
       declaredEncoding === undefined
         ? "this is not UTF-8, and its first line names no other encoding, as # coding: latin-1 does"
         : `this cannot be read as ${declaredEncoding}, which it names as its encoding`;
-    const line = name === "utf-8" ? firstInvalidLine(bytes.toString("utf8")) : undefined;
+    const asUtf8 = bytes.toString("utf8");
+    const line = name === "utf-8" ? lineAt(asUtf8, asUtf8.indexOf("\ufffd")) : undefined;
     const message = `${problem}: save the file as UTF-8`;
     throw new ConfigError(message, { code: "TEXT_ENCODING", file, line, cause });
   }
