@@ -126,6 +126,9 @@ catalogs:
     typescript:
       specifier: 7.1.2
       version: 7.1.2
+    unbash:
+      specifier: 6.0.6
+      version: 6.0.6
     uplot:
       specifier: 1.6.32
       version: 1.6.32
@@ -423,6 +426,9 @@ importers:
       '@types/picomatch':
         specifier: 'catalog:'
         version: 4.0.3
+      unbash:
+        specifier: 'catalog:'
+        version: 6.0.6
 
   packages/cluster:
     dependencies:

@@ -66,6 +66,7 @@ catalog:
   tsx: 4.23.16
   typedoc: 0.28.20
   typescript: 7.1.2
+  unbash: 6.0.6
   uplot: 1.6.32
   vitest: 4.1.12
   ws: 8.23.4

@@ -56,7 +56,7 @@ const carried = { worker: ["commander", "pino"] };
  * Libraries that are ES modules, and that a package loads late with `require`, which Node 22 allows only from
  * 22.12 on. Each becomes one CommonJS file beside the bundles, which also loads in half the time.
  */
-const converted = { "@exodus/bytes/encoding-lite.js": "encodings" };
+const converted = { "@exodus/bytes/encoding-lite.js": "encodings", unbash: "shell-parser" };
 
 /** The programs that start with Node's compile cache, by the name of their bundle. */
 const cached = ["cli", "process-main", "scheduler-thread", "thread-main", "worker-process"];

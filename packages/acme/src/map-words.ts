@@ -17,7 +17,7 @@ export function parseShape(text: string): (number | null)[] {
 
 /**
  * Splits a command line at whitespace, respecting quotes and backslashes. No other shell syntax is
- * interpreted.
+ * interpreted, so a shell's parser would be wrong: it drops `#1` as a comment, and rejects `f(x)`.
  *
  * @throws MapUsageError for an unterminated quote
  */

@@ -23,6 +23,7 @@ it.each([
   ["d=out; printf %s $d/{0}.txt ${d}_{0}", `out/${text}.txtout_${text}`],
   ["f() { printf %s ${unset:-{0}}; }; f other", text],
   ["cat <<< {0} | awk '{print $1}' | awk '{{print}}'", "it's"],
+  ["echo let '(({0}))'", `let ((${text}))`],
   ["echo {a,b} $((1 + 2)) eval {0} $((4))", `a b 3 eval ${text} 4`],
 ])("runs %s", async (line, expected) => {
   expect(await run(line, text)).toBe(expected);
@@ -50,6 +51,14 @@ it.each([
   "n={0}; echo $((n + 1))",
   "cd x && eval fit {0}",
   "sh -c 'fit {0}'",
+  "echo $[{0} + 1]",
+  "(( {0} > 1 ))",
+  "for ((i = 0; i < {0}; i++)); do :; done",
+  "for n in {0}; do declare -i m=n; done",
+  "all[{0}]=1",
+  "all=([{0}]=1)",
+  "echo `eval {0}`",
+  "env n={0} xargs bash -e -c 'echo $((n))'",
   "cat <<END\n{0}\nEND",
 ])("refuses %j", (line) => {
   expect(() => shellCommand(line)).toThrow("could become code");

@@ -1,5 +1,6 @@
 // Turns the line of `--command` with `--shell` into a script for bash. Each placeholder becomes a quoted
 // reference to a variable or argument, so the shell never parses an input.
+import { findEvaluatedInput } from "@acme/client";
 import { MapUsageError } from "./errors.js";
 
 const placeholderPattern = String.raw`\{(?:\d+|[\p{L}_][\p{L}\p{M}\p{N}_]*)(?:\.[\p{L}\p{M}\p{N}_]+)*(?:\.\.\.)?\}`;
@@ -10,25 +11,7 @@ const tokenPattern = new RegExp(
   "guy",
 );
 
-const commandStart = /(?:^|[;&|({`\n]|\b(?:then|do|else|if|while|time|command|builtin))/.source;
-const valueRefPattern = String.raw`\$\{(?:ACME_VALUE_\d+|@)\}`;
-/** Constructs in which bash evaluates a value as code. Each pattern matches the part that is evaluated. */
-const evaluatingConstructs: readonly (readonly [name: string, pattern: RegExp])[] = [
-  [
-    "arithmetic",
-    /\(\((?:[^()]|\([^()]*\))*\)\)|\(\(.*\)\)|\$\[[^\]]*\]|\b(?:let|(?:declare|local|typeset) +-\w*[ina])\b[^;&|\n]*/gs,
-  ],
-  ["arithmetic", /\[\[(?:(?!\]\]).)*\s-(?:eq|ne|[lg][te]|v)\s.*?\]\]/gs],
-  ["arithmetic", /\$\{[#!]?\w+(?:\[[^\]]*\]|:[^-=+?][^}]*\})|\b\w+\[[^\]]*\]\+?=/gs],
-  [
-    "eval",
-    new RegExp(String.raw`${commandStart}\s*(?:eval|trap)\s(?:"[^"]*"|'[^']*'|[^;&|\n])*`, "g"),
-  ],
-  [
-    "the script of another shell",
-    /\b(?:ba|da|k|z)?sh\s+(?:-\w+\s+)*-\w*c\s+(?:"[^"]*"|'[^']*'|\S)+/g,
-  ],
-];
+const valueReference = /\$\{(?:ACME_VALUE_\d+|@)\}/;
 
 /**
  * Returns the words and variables of the command, as templates.
@@ -63,7 +46,8 @@ export function shellCommand(line: string) {
   }
   if (spreadValues.size > 1)
     throw new MapUsageError("with --shell, only one placeholder can end in ...");
-  rejectEvaluation(script);
+  const construct = findEvaluatedInput(script, valueReference);
+  if (construct !== undefined) throwUnsafe(construct, "pass it as an argument, as in expr {0} + 1");
   return {
     words: [
       "bash",
@@ -78,6 +62,7 @@ export function shellCommand(line: string) {
   };
 }
 
+/** A parser cannot read the line before it is a script: whether `\{0}` is a placeholder depends on its quotes. */
 function trackQuotes(openDelimiters: string[], token: string): void {
   const innermost = openDelimiters.at(-1);
   if (innermost?.endsWith("'")) {
@@ -93,20 +78,6 @@ function trackQuotes(openDelimiters: string[], token: string): void {
 function quoteVariable(variable: string, quote: string | undefined): string {
   if (quote === '"') return variable;
   return quote?.endsWith("'") ? `'"${variable}"${quote}` : `"${variable}"`;
-}
-
-/** Also follows values through assignments, as in `n={0}; echo $((n + 1))`. */
-function rejectEvaluation(script: string): void {
-  const taintedPatterns = [valueRefPattern];
-  const isTainted = (text: string) => new RegExp(taintedPatterns.join("|")).test(text);
-  const assignments = /\b(\w+)=(?!\$\(|"\$\()((?:"[^"]*"|[^\s;&|])*)|\bfor\s+(\w+)\s+in([^;\n]*)/g;
-  for (const [, name, value, loopName, list] of script.matchAll(assignments)) {
-    if (isTainted(value ?? list ?? "")) taintedPatterns.push(`\\b${name ?? loopName}\\b`);
-  }
-  for (const [name, pattern] of evaluatingConstructs) {
-    if (script.match(pattern)?.some(isTainted))
-      throwUnsafe(name, "pass it as an argument, as in expr {0} + 1");
-  }
 }
 
 function throwUnsafe(location: string, advice: string): never {

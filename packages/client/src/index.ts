@@ -66,6 +66,8 @@ export {
   tinyglobby,
 } from "./command/index.js";
 export {} from "./command/program-calls.js";
+export { findMaskingCommand } from "./command/shell-ending.js";
+export { findEvaluatedInput } from "./command/shell-evaluation.js";
 export type { ClientLogEntry, FutureStatus } from "./core/index.js";
 export {
   type ComputeCallsOptions,

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { parseArray, parseMib, parseMinutes } from "./directive-values.js";
 import { addEnvironmentOptions, readHeader } from "./directives.js";
 import { rejectUnsupportedDirectives, slurmOptions } from "./resources.js";
-import { findMaskingCommand, jobUsageWarnings } from "./script-habits.js";
+import { jobUsageWarnings } from "./script-habits.js";
 
 const read = (lines: string) => readHeader(`#!/bin/sh\n#SBATCH ${lines}`, "job.sh");
 
@@ -45,16 +45,6 @@ it("parses ranges, sizes and times", () => {
     3060,
     90,
     Infinity,
-  ]);
-});
-
-it("finds a last command that hides failures", () => {
-  const ends = ["fit\necho done", "fit | tee log", "set -eu\nfit\necho done", "echo start\nfit"];
-  expect(ends.map((end) => findMaskingCommand(`#!/bin/bash\n${end}\n`))).toEqual([
-    "echo",
-    "tee",
-    undefined,
-    undefined,
   ]);
 });
 

@@ -1,13 +1,14 @@
 // Formats what `acme sbatch` prints. Besides warnings, a submission has at most three lines.
+
 import { existsSync } from "node:fs";
 import { relative } from "node:path";
-import type { BatchScript, DetachOptions, UpdatePlan } from "@acme/client";
+import { type BatchScript, type DetachOptions, findMaskingCommand, type UpdatePlan } from "@acme/client";
 import { commandText } from "@acme/runtime";
 import { indicesName, pluralize, shellQuote, spellingFor } from "@acme/runtime/text";
 import { sbatchLimits } from "../limits.js";
 import type { IndexState } from "./index-plan.js";
 import { createOptionParser } from "./sbatch-options.js";
-import { findMaskingCommand, jobUsageWarnings } from "./script-habits.js";
+import { jobUsageWarnings } from "./script-habits.js";
 import type { Submission } from "./submission.js";
 
 export const print = (text: string): void => void process.stderr.write(`acme: ${text}\n`);

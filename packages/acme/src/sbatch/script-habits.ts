@@ -1,4 +1,5 @@
-// Searches the text of a batch script for what it assumes about its job.
+// Searches the text of a batch script for what it assumes about its job. The text includes helpers in other
+// languages, where a name counts as much as in the shell, so it is not parsed.
 import { MapUsageError } from "../errors.js";
 import type { Directives } from "./directives.js";
 
@@ -72,18 +73,4 @@ export function jobUsageWarnings(code: string, directives: Directives): string[]
     );
   }
   return warnings;
-}
-
-/** Returns the last command of a shell script, if its success would hide a failure before it. */
-export function findMaskingCommand(text: string): string | undefined {
-  const isShell = /^#!.*sh\b/.test(text);
-  if (!isShell || /^#!.*\s-\w*e|^\s*set\s.*(?:-[a-z]*e|errexit)/m.test(text)) return undefined;
-  const commands = text.split("\n").filter((line) => /^\s*[^\s#]/.test(line));
-  const lastCommand = commands.at(-1) ?? "";
-  const maskingPattern =
-    /^\s*(echo|printf|date|rm|sleep|wait|cd|popd|exit 0|(?:conda |source )?deactivate)\b[^>]*$/;
-  return (
-    /\|\s*(tee)\b/.exec(lastCommand)?.[1] ??
-    (commands.length > 1 ? maskingPattern.exec(lastCommand)?.[1] : undefined)
-  );
 }

@@ -23,6 +23,13 @@ it.each([
   ["s=$(ls data | head -1)", ["data"]],
   ["s=$(find data -name '*.nii' | head -1)", ["data/**/*.nii"]],
   ["python $PROJECT/fit.py --in=data/$SLURM_ARRAY_TASK_ID.nii", ["fit.py", "data/{index}.nii"]],
+  ['fit -c "\n a # b"; cat list.txt', ["list.txt"]],
+  ["fit <<END\n$(head -1 list.txt)\nEND", ["list.txt"]],
+  ["while read s; do :; done < list.txt", ["list.txt"]],
+  ["[[ $s == data/* ]] && grep 'data' list.txt", ["list.txt"]],
+  // These are csh and zsh.
+  ["set all = (data/*.nii)\nif ($n == 1) then\n python fit.py\nendif", ["fit.py", "data/*.nii"]],
+  ["for f (data/*.nii) fit $f\ncat list.txt", ["list.txt", "data/*.nii"]],
   ["fit >> list.txt; mkdir -p data; rm data/*", []],
   ['echo "***"; x=$((2 * 3)); case $x in\n 1) ;;\n *) ;;\nesac # list.txt', []],
 ])("watches what %j uses", (body, expected) => {

@@ -12,7 +12,8 @@ import {
 import { mentionedFiles, type ScriptText } from "./mentioned-files.js";
 import { withoutComments } from "./script-languages.js";
 import { isFile, isFolder, isInstalled, type Mention, runtimeMarker } from "./script-places.js";
-import { shellMentions } from "./shell-scripts.js";
+import { readCommands, type ShellCommand } from "./shell-commands.js";
+import { mentionsOf } from "./shell-scripts.js";
 
 /** Stands for the array index in a word. */
 const indexMark = "\u0002";
@@ -41,7 +42,7 @@ export function readBatchScript(
   const language = detectLanguage(path) ?? "shell";
   const text = withoutComments(readScriptText(path), language);
   const collector = new ScriptPathCollector(folder, variables);
-  if (language === "shell") collector.readShell(text);
+  if (language === "shell") collector.readShell(path);
   else
     for (const [, , literal = ""] of text.matchAll(/(["'])([^"'\n]+)\1/g))
       collector.inputs.add(literal);
@@ -100,8 +101,10 @@ class ScriptPathCollector {
   /** The working directory, and every folder that the script changes to. */
   readonly folders: Set<string>;
   readonly #cwd: string;
-  /** All text that has been read. */
-  #text = "";
+  /** For each command that changes the folder, whether it is a `cd` that always runs. */
+  readonly #folderChanges: boolean[] = [];
+  /** The words that the script uses before it changes the folder. */
+  #earlyWords: ReadonlySet<string> = new Set();
   readonly variables: Map<string, string>;
 
   constructor(folder: string, variables: Readonly<Record<string, string>>) {
@@ -112,26 +115,18 @@ class ScriptPathCollector {
     );
   }
 
-  readShell(text: string): void {
-    this.#text += `${text}\n`;
-    const simplifiedText = text
-      // Parentheses in a program for `awk` would hide the end of the command substitution around it.
-      .replaceAll(/\b(g?awk|sed|grep)\b([^'\n]*)'[^']*'/g, "$1$2_")
-      // A star is not a glob in arithmetic, in the patterns of `case`, or in a comparison.
-      .replaceAll(/\$?\(\((?:[^()]|\([^()]*\))*\)\)/g, "$$__")
-      .replaceAll(/(;;|\bcase\s+\S+\s+in)\s+[^()\n]+\)/g, "$1;")
-      .replaceAll(/\s(?:==?|!=|=~)\s+\S+(?=\s+\]\])/g, "")
-      .replaceAll(/\$\{(\w+):?([-=?])([^{}]*)\}/g, (_, name, operator, fallback) =>
-        this.variables.get(name) || operator === "?" ? `\${${name}}` : fallback,
-      );
-    const onCommand = (words: readonly string[]) => this.#readCommand(words);
-    for (const mention of shellMentions(simplifiedText, { variables: this.variables, onCommand }))
-      this.#addMention(mention);
+  readShell(path: string): void {
+    const { variables } = this;
+    const assignedNames = new Set<string>();
+    readCommands(readScriptText(path), {
+      variables,
+      hasEnvironment: true,
+      onCommand: (command) => this.#readCommand(command),
+      onAssignment: (name) => assignedNames.add(name),
+    });
     // A program may get its list through a variable.
-    const assignedValues = [...text.matchAll(/\b(\w+)=/g)].flatMap(
-      ([, name = ""]) => this.variables.get(name) ?? [],
-    );
-    for (const path of this.resolvePaths(assignedValues).filter(isFile)) this.inputs.add(path);
+    const values = [...assignedNames].flatMap((name) => variables.get(name) ?? []);
+    for (const file of this.resolvePaths(values).filter(isFile)) this.inputs.add(file);
   }
 
   #addMention(mention: Mention): void {
@@ -139,7 +134,18 @@ class ScriptPathCollector {
     if (mention.action === "loads") this.scripts.add(mention.name);
   }
 
-  #readCommand(words: readonly string[]): void {
+  #readCommand(command: ShellCommand): void {
+    const { words, isUnconditional } = command;
+    if (/^(?:cd|pushd|popd)$/.test(words[0] ?? "")) {
+      if (this.#folderChanges.length === 0)
+        this.#earlyWords = new Set([...this.inputs, ...this.outputs, ...words]);
+      this.#folderChanges.push(words[0] === "cd" && isUnconditional);
+    }
+    this.#readWords(words);
+    for (const mention of mentionsOf(command)) this.#addMention(mention);
+  }
+
+  #readWords(words: readonly string[]): void {
     const [program = "", ...args] = words;
     const name = basename(program);
     if (name === "cd" || name === "pushd") {
@@ -162,18 +168,15 @@ class ScriptPathCollector {
 
   /** Returns the folders to which a word may be relative. Only a single, unconditional `cd` is certain. */
   #baseFolders(word: string): string[] {
-    const [change, secondChange] = this.#text.matchAll(
-      /^.*?\b(?:cd|pushd|popd)\b|\b(?:cd|pushd|popd)\b/gm,
-    );
-    const isAfterChange =
-      change?.[0] === "cd" && !secondChange && this.#text.indexOf(word) > change.index;
+    const isCertain = this.#folderChanges.length === 1 && this.#folderChanges[0];
+    const isAfterChange = isCertain && !this.#earlyWords.has(word);
     return [...this.folders].slice(isAfterChange && wildcard.test(word) ? -1 : 0);
   }
 
   #source(path: string): void {
     if (this.sourced.has(path)) return;
     this.sourced.add(path);
-    this.readShell(withoutComments(readScriptText(path), "shell"));
+    this.readShell(path);
   }
 
   /** Returns every path that the words may stand for, except those of the system and of installed packages. */

@@ -19,7 +19,7 @@ import {
   moduleFiles,
   runtimeMarker,
 } from "./script-places.js";
-import { findInterpreter, scriptSelf } from "./shell-scripts.js";
+import { commandMentions, findInterpreter, scriptSelf } from "./shell-scripts.js";
 
 /** The context in which a script's file names are resolved. */
 interface Scope {
@@ -50,15 +50,15 @@ export class ScriptFollower {
     this.#shouldFollow = shouldFollow;
   }
 
-  /** Follows the given script files and shell command lines. */
-  follow(files: readonly string[], commands: readonly string[] = []): this {
+  /** Follows the given script files and the words of a command. */
+  follow(files: readonly string[], command: readonly string[] = []): this {
     const folders = [this.#cwd];
     const libraries = this.#libraries;
     const rootScope = { path: undefined, language: "shell", folders, libraries } as const;
     // Treat these as imported by Python, so that their folders are not added to the module path. That would
     // be wrong for a module in a package.
     for (const path of files) this.#add(path, { ...rootScope, language: "python" }, undefined);
-    for (const text of commands) this.#read(text, rootScope);
+    this.#followMentions(commandMentions(command), rootScope);
     // Search breadth first, so that the file limit drops the most distant scripts.
     do {
       for (let scope = this.#pendingScopes.shift(); scope; scope = this.#pendingScopes.shift()) {
@@ -84,9 +84,13 @@ export class ScriptFollower {
     this.#pendingScopes.push({ path, language, folders: parentScope.folders, libraries });
   }
 
-  #read(text: string, initialScope: Scope): void {
+  #read(text: string, scope: Scope): void {
+    this.#followMentions(findMentions(text, scope.language), scope);
+  }
+
+  #followMentions(mentions: readonly Mention[], initialScope: Scope): void {
     let scope = initialScope;
-    for (const mention of findMentions(text, scope.language).filter(this.#shouldFollow)) {
+    for (const mention of mentions.filter(this.#shouldFollow)) {
       if (mention.action === "evaluates") {
         this.#read(mention.text, { ...scope, language: mention.language });
       } else if (mention.action === "imports") this.#import(mention, scope);

@@ -4,8 +4,10 @@ import { homedir } from "node:os";
 import { basename, dirname, resolve } from "node:path";
 import { namesInSync } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
+import { readScriptText } from "./follow-scripts.js";
 import { isFile, isFolder, isInstalled, runtimeMarker } from "./script-places.js";
-import { shellMentions } from "./shell-scripts.js";
+import { readCommands, type ShellCommand } from "./shell-commands.js";
+import { mentionsOf } from "./shell-scripts.js";
 
 /** @internal A script without its comments. */
 export interface ScriptText {
@@ -51,11 +53,16 @@ export function mentionedFiles(
   return [...found].filter((path) => !written.has(path) && !isInstalled(path, cwd)).sort();
 }
 
-function readWords({ text, isShell }: ScriptText, inheritedVariables: ReadonlyMap<string, string>) {
+function readWords(
+  { path, text, isShell }: ScriptText,
+  inheritedVariables: ReadonlyMap<string, string>,
+) {
   const variables = new Map(inheritedVariables);
-  const commands: (readonly string[])[] = [];
-  const onCommand = (words: readonly string[]) => void commands.push(words);
-  const mentions = isShell ? shellMentions(text, { variables, onCommand }) : [];
+  const shellCommands: ShellCommand[] = [];
+  const onCommand = (command: ShellCommand) => void shellCommands.push(command);
+  if (isShell) readCommands(readScriptText(path), { variables, hasEnvironment: true, onCommand });
+  const commands = shellCommands.map(({ words }) => words);
+  const mentions = shellCommands.flatMap(mentionsOf);
   const namesForAction = (action: string) =>
     mentions.flatMap((one) => (one.action === action && "name" in one ? one.name : []));
   // The commands have each variable's value at their line, but lack here-documents and assignments.

@@ -7,7 +7,7 @@ import { isScriptOrProgram, ScriptFollower } from "./follow-scripts.js";
 import { isFile, isFolder, isInstalled, moduleFiles, runtimeMarker } from "./script-places.js";
 
 export function programFiles(spec: CommandSpec) {
-  const { folder, named, namedFolders, libraries, shellTexts } = commandFiles(spec);
+  const { folder, named, namedFolders, libraries, commandWords } = commandFiles(spec);
   const scripts = named.filter(isScriptOrProgram);
   // Find the scripts that the command names directly, and their Python imports. These are code even if
   // the program writes them.
@@ -18,7 +18,7 @@ export function programFiles(spec: CommandSpec) {
   );
   const directScripts = importFollower.follow(scripts.filter((path) => path.endsWith(".py"))).found;
   for (const path of scripts) directScripts.add(path);
-  const { found, written } = new ScriptFollower(folder, libraries).follow(scripts, shellTexts);
+  const { found, written } = new ScriptFollower(folder, libraries).follow(scripts, commandWords);
   // An indirectly referenced script that the program writes is an output, not code.
   const sourced = [...found].filter((path) => !directScripts.has(path) && !written.has(path));
   const code = [...directScripts, ...sourced];
@@ -77,14 +77,11 @@ function commandFiles({ program, args, env, cwd, defaultCwd, log }: CommandSpec)
   const name = basename(maskPlaceholders(program));
   const isModule = name.startsWith("python") && words.includes("-m");
   const module = isModule ? moduleFiles(`${words[words.indexOf("-m") + 1]}.__main__`, folders) : [];
-  const quotedWords = [name, ...args.map(maskPlaceholders)].map(
-    (word) => `'${word.replaceAll("'", `'"'"'`)}'`,
-  );
   return {
     folder,
     namedFolders: [...new Set(namedFolders)],
     named: [...new Set([...files, ...module])],
     libraries: [...files.filter((path) => path.endsWith(".py")).map(dirname), ...folders],
-    shellTexts: hasPerCallCwd ? [] : [quotedWords.join(" ")],
+    commandWords: hasPerCallCwd ? [] : [name, ...args.map(maskPlaceholders)],
   };
 }

@@ -235,7 +235,8 @@ export const languages: Readonly<Record<LanguageName, Language>> = {
 
 /** Returns a script's references to other files, in the order in which they must be processed. */
 export function findMentions(text: string, language: LanguageName): Mention[] {
-  const code = withoutComments(text, language);
+  // The shell's parser knows its comments, also beside strings of several lines.
+  const code = language === "shell" ? text : withoutComments(text, language);
   return languages[language].rules.flatMap((rule) => rule(code));
 }
 

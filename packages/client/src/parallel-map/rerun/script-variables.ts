@@ -5,13 +5,17 @@
 // - An exported shell function counts if a word names it, and so does all that its body names.
 import { basename } from "node:path";
 import { isUsersVariable, variableState } from "@acme/calls";
+import { parseShell, unconditionalCommands } from "../../command/shell-syntax.js";
 import type { ScriptText } from "./mentioned-files.js";
 
 /** Logins, terminals and npm set these, but they are also likely names for a parameter. They count if visibly read. */
 const possibleLoginVariables =
   /^(?:ENV|LANG|HOST|COLUMNS|LINES|WINDOW|COLOR|NODE|EDITOR|PAGER|MAIL)$/;
 
-/** The parts of a script in which a word is visibly read as a variable. */
+/**
+ * The parts of a script in which a word is visibly read as a variable. A parser would miss those in strings, as in
+ * `bash -c 'fit $((X + 1))'` or R's `system("fit $X")`.
+ */
 const readPatterns = [
   /\$\w+|\$\{[^}\n]*|\$\[.*\]/g,
   // The shell's arithmetic needs no dollar sign.
@@ -23,28 +27,27 @@ const readPatterns = [
 
 const identifiersIn = (text: string): string[] => text.match(/\b[A-Za-z_]\w*/g) ?? [];
 
-/** A whole command, unlike the prefix in `X=1 fit`. An indented assignment may be conditional. */
-const assignment =
-  /^(?:export )?(\w+)=((?:"[^"]*"|'[^']*'|\([^()]*\)|[^\s"'();&|\\])*)(?=[ \t]*(?:;|$))/gm;
-const blockStart = /(?:^|[;&|])\s*(?:if|case|for|while|until)\s|[{(][ \t]*$/gm;
-const blockEnd = /(?:^|;)\s*(?:(?:fi|esac|done)\b|[})])/gm;
-
 /** Returns the variables that a script always sets before any other use, with the position of the assignment. */
 function findAssignments({ text, isShell }: ScriptText): Map<string, number> {
   const assigned = new Map<string, number>();
-  // What follows the start of a here-document may be its content.
-  const [commands = ""] = isShell ? text.split(/(?<!<)<<(?!<)/, 1) : [];
+  // The parser would slow the start of every command, though few set a variable.
+  if (!isShell || !/^(?:export )?\w+=/m.test(text)) return assigned;
   const seen = new Set<string>();
-  let [depth, from] = [0, 0];
-  for (const { 1: name = "", 2: value = "", index } of commands.matchAll(assignment)) {
-    const precedingText = commands.slice(from, index);
-    from = index;
-    depth +=
-      (precedingText.match(blockStart)?.length ?? 0) - (precedingText.match(blockEnd)?.length ?? 0);
-    depth = Math.max(depth, 0);
-    for (const word of identifiersIn(`${precedingText} ${value}`)) seen.add(word);
-    const isContinued = /(?:&&|\|\||\\)\s*$/.test(precedingText);
-    if (depth === 0 && !isContinued && !seen.has(name)) assigned.set(name, index);
+  let from = 0;
+  for (const command of unconditionalCommands(parseShell(text))) {
+    // In a command's arguments, `; X=1` may be code in another language.
+    if (command.pos > 0 && text[command.pos - 1] !== "\n") continue;
+    // The prefix in `X=1 fit` holds for that program only.
+    const parts =
+      command.name?.text === "export" ? command.args : command.name ? [] : command.prefix;
+    const assignments = parts.filter((part) => part.type === "Assignment");
+    const values = assignments.map(({ value }) => text.slice(value.pos, value.end));
+    for (const word of identifiersIn([text.slice(from, command.pos), ...values].join(" ")))
+      seen.add(word);
+    from = command.pos;
+    for (const { name, append, index, pos } of assignments) {
+      if (!append && index === undefined && !seen.has(name)) assigned.set(name, pos);
+    }
   }
   return assigned;
 }

@@ -1,6 +1,7 @@
 // Finds the files that a shell script sources, runs and writes, where their names are literal.
 import { basename } from "node:path";
 import { type LanguageName, type Mention, runtimeMarker } from "./script-places.js";
+import { readCommands, type ShellCommand } from "./shell-commands.js";
 
 /** The known interpreters, with their language and the option that introduces inline code. */
 const interpreters: readonly (readonly [name: RegExp, LanguageName, inlineFlag: RegExp])[] = [
@@ -18,9 +19,6 @@ const interpreters: readonly (readonly [name: RegExp, LanguageName, inlineFlag: 
 export const findInterpreter = (word: string) =>
   interpreters.find(([name]) => name.test(basename(word)));
 
-/** Words after which a command begins. */
-const keywordPattern = /^(?:if|then|elif|else|while|until|do|!|\{|export|local|readonly|declare)$/;
-
 /** Programs that run the command among their arguments. */
 const launchers = new Set([
   ...["exec", "command", "time", "env", "nice", "nohup", "timeout", "stdbuf", "taskset", "xargs"],
@@ -31,88 +29,35 @@ const launchers = new Set([
 /** Stands for the script itself. */
 export const scriptSelf = "$0";
 
-/** Lets a caller supply the script's variables, and see the words of each command. */
-interface ShellReader {
-  readonly variables: Map<string, string>;
-  onCommand(words: readonly string[]): void;
-}
-
-const tokenPattern = /(?:"[^"]*"|'[^']*'|\\.|[^\s;&|()<>"'\\])+|>+[|&]?|[;&|()\n]/g;
-const hereDocumentPattern = /<<-?[ \t]*(["']?)(\w+)\1(.*)\n([\s\S]*?)\n\t*\2$/gm;
-
-/** Returns the file references in a shell script whose comments have been removed. */
-export function shellMentions(script: string, reader?: ShellReader): Mention[] {
+/** Returns the file references in a shell script, whose environment is not known. */
+export function shellMentions(script: string): Mention[] {
   const mentions: Mention[] = [];
-  const variables =
-    reader?.variables ??
-    new Map([
-      ["0", scriptSelf],
-      ["BASH_SOURCE", scriptSelf],
-      ["HOME", "~"],
-      ["PWD", "."],
-    ]);
-  let words: string[] = [];
-  let isRedirected = false;
-  const text = withoutSubstitutions(withoutHereDocuments(script, mentions));
-  for (const [token] of `${text.replaceAll(/\\\r?\n/g, " ")}\n`.matchAll(tokenPattern)) {
-    if (/^[;&|()\n]$/.test(token)) {
-      reader?.onCommand(words);
-      mentions.push(...commandMentions(words));
-      words = [];
-    } else if (!token.startsWith(">")) {
-      const word = expandVariables(token, variables);
-      const [, variable, value = ""] = (words.length === 0 && /^(\w+)=(.*)/s.exec(word)) || [];
-      if (isRedirected) mentions.push({ action: "writes", name: word });
-      else if (variable !== undefined) variables.set(variable, value);
-      else if (words.length > 0 || !keywordPattern.test(word)) words.push(word);
-    }
-    isRedirected = token.startsWith(">");
-  }
+  const variables = new Map([
+    ["0", scriptSelf],
+    ["BASH_SOURCE", scriptSelf],
+    ["HOME", "~"],
+    ["PWD", "."],
+  ]);
+  const onCommand = (command: ShellCommand) => void mentions.push(...mentionsOf(command));
+  readCommands(script, { variables, hasEnvironment: false, onCommand });
   const libraries = variables.get("PYTHONPATH")?.split(":") ?? [];
   return [...libraries.map((name) => ({ action: "enters", name }) as const), ...mentions];
 }
 
-/** Removes here-documents. Those passed to an interpreter are added to `mentions` as code. */
-function withoutHereDocuments(script: string, mentions: Mention[]): string {
-  return script.replace(hereDocumentPattern, (...match: string[]) => {
-    const [, , , rest = "", text = ""] = match;
-    const start = Number(match[5]);
-    const line = script.slice(script.lastIndexOf("\n", start) + 1, start);
-    const language = line.split(/\s+/).map(findInterpreter).find(Boolean)?.[1];
-    if (language !== undefined) mentions.push({ action: "evaluates", text, language });
-    return rest;
-  });
+/** Returns the file references of one command. A here-document that is passed to an interpreter is code. */
+export function mentionsOf({ words, outputs, hereDocuments }: ShellCommand): Mention[] {
+  const language = words.map(findInterpreter).find(Boolean)?.[1];
+  return [
+    ...hereDocuments.flatMap((text): Mention[] =>
+      language === undefined ? [] : [{ action: "evaluates", text, language }],
+    ),
+    ...outputs.map((name): Mention => ({ action: "writes", name })),
+    ...commandMentions(words),
+  ];
 }
 
-/**
- * Moves the commands in `$(…)` to the end of the script. `$(cd x && pwd)` and `$(realpath x)` are replaced
- * by `x`.
- */
-function withoutSubstitutions(script: string): string {
-  const innerCommands: string[] = [];
-  const replace = (_: string, inParentheses?: string, inBackticks?: string) => {
-    const command = inParentheses ?? inBackticks ?? "";
-    const path = /^\s*(?:cd|realpath|readlink)\s+(?:-\S*\s+)*([^\s;&]+)/.exec(command)?.[1];
-    if (path !== undefined) return path.replaceAll('"', "");
-    innerCommands.push(command);
-    return command.trim() === "pwd" ? "." : runtimeMarker;
-  };
-  let previousText = "";
-  let text = script;
-  while (text !== previousText)
-    [previousText, text] = [text, text.replace(/\$\(([^()]*)\)|`([^`\n]*)`/g, replace)];
-  return [text, ...innerCommands].join("\n");
-}
-
-function expandVariables(token: string, variables: ReadonlyMap<string, string>): string {
-  const replace = (_: string, plain?: string, braced?: string) =>
-    variables.get(plain ?? braced?.replace(/\[0\]$/, "") ?? "") ?? runtimeMarker;
-  return token.replace(/'([^']*)'|"([^"]*)"|[^"']+/g, (part, literal?: string, quoted?: string) => {
-    return literal ?? (quoted ?? part).replace(/\$(?:(\w+|[@*])|\{([^}]*)\})/g, replace);
-  });
-}
-
-function commandMentions([program, ...args]: readonly string[]): Mention[] {
+/** Returns the file references in a program and its arguments. */
+export function commandMentions([program, ...args]: readonly string[]): Mention[] {
   if (program === undefined) return [];
   const [first = ""] = args;
   if (program === "source" || program === ".") {
