@@ -1,5 +1,8 @@
 // A least-recently-used cache, limited by count and size. Evicted entries are simply dropped, without
 // cleanup.
+//
+// Loading lru-cache would add 12 ms to the start of every program and executor. It also refuses an entry above
+// its size limit, so a function with more than 16 MiB of data would be unpacked again and again.
 
 /** Bounded map; reading an entry makes it the newest. */
 export class LruMap<K, V> {

@@ -1,5 +1,9 @@
 // Reads the cells of one sheet of an .xlsx workbook (ECMA-376). Only non-empty cells are kept, so a stray
 // cell far from the data costs little. sheet-table.ts converts the cells to a table.
+//
+// The libraries for workbooks give wrong values. xlsx and read-excel-file garble characters above U+FFFF, and
+// read a formula without a stored value as an empty cell. read-excel-file and exceljs read the duration 36:30
+// as a day in 1899, and exceljs reads the ISO date 2024-02-01T09:30:00 as the number 2024.
 import { posix } from "node:path";
 import { TableError } from "./table-cells.js";
 import { type Attributes, openArchive, type PartReader } from "./workbook-archive.js";

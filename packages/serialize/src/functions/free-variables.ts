@@ -1,5 +1,8 @@
 // Finds a function's free variables and its other uses of the surrounding code, such as `this`, `super` and
 // `import.meta`. The analysis uses only syntax and JavaScript's scoping rules.
+//
+// eslint-scope does not hoist functions out of blocks, as sloppy code does: it takes `g` for a free variable in
+// `if (a) { function g() {} } return g();`. Loading it would also add 10 ms to the start of every map.
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import {
   type AnyNode,
