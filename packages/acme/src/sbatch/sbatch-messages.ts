@@ -2,7 +2,12 @@
 
 import { existsSync } from "node:fs";
 import { relative } from "node:path";
-import { type BatchScript, type DetachOptions, findMaskingCommand, type UpdatePlan } from "@acme/client";
+import {
+  type BatchScript,
+  type DetachOptions,
+  findMaskingCommand,
+  type UpdatePlan,
+} from "@acme/client";
 import { commandText } from "@acme/runtime";
 import { indicesName, pluralize, shellQuote, spellingFor } from "@acme/runtime/text";
 import { sbatchLimits } from "../limits.js";
