@@ -26,6 +26,7 @@ overrides:
 catalog:
   "@biomejs/biome": 2.6.11
   "@dagrejs/dagre": 3.1.5
+  "@exodus/bytes": 1.16.0
   "@observablehq/plot": 0.6.19
   "@rgrove/parse-xml": 4.2.3
   "@sveltejs/acorn-typescript": 1.0.13
@@ -65,6 +66,7 @@ catalog:
   tsx: 4.23.16
   typedoc: 0.28.20
   typescript: 7.1.2
+  unbash: 6.0.6
   uplot: 1.6.32
   vitest: 4.1.12
   ws: 8.23.4
