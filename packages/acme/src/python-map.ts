@@ -1,5 +1,5 @@
-// Creates the map of a Python function for `acme map`. Earlier releases passed `1.0` as an int. A run
-// started by such a release keeps its stored types unless it is updated.
+// Creates the map of a Python function for `acme map`. Its inputs keep their floats, except when it resumes a
+// run of an earlier release, which passed `1.0` as an int: that run keeps its stored types until it is updated.
 import { isDeepStrictEqual } from "node:util";
 import { calledFromShell, Each, type ParallelMap, Shared, storedShellRun } from "@acme/client";
 import { isPlainObject, withPlainNumbers } from "@acme/runtime/values";
@@ -16,6 +16,7 @@ interface MapParts {
   readonly createMap: (fn: AnyFunction, inputs: readonly unknown[]) => AnyMap;
 }
 
+/** Creates the map, and warns if it keeps the ints of an earlier release. */
 export async function pythonMap(
   { fn, inputs, createMap }: MapParts,
   flags: MapFlags,
@@ -24,9 +25,9 @@ export async function pythonMap(
   const { calls } = createMap(fn, inputs);
   const isUpdate = flags.update || flags.dryRun;
   const legacyCalls = isUpdate ? undefined : await readLegacyCalls(fn, flags.outputDir);
-  if (legacyCalls === undefined || !isDeepStrictEqual(legacyCalls, withPlainNumbers(calls))) {
+  const resumesLegacyRun = legacyCalls && isDeepStrictEqual(legacyCalls, withPlainNumbers(calls));
+  if (!resumesLegacyRun)
     return createMap(calledFromShell(fn, calls, countNamedArguments(flags.inputs)), inputs);
-  }
   if (!isDeepStrictEqual(legacyCalls, calls)) {
     warn(
       `${flags.outputDir} was started by an earlier version, which passed floats such as 1.0 as ints. ` +

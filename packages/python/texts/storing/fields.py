@@ -1,9 +1,9 @@
-"""Extracts the named fields of a Python result, for the columns of the run's table.
+"""Makes a Python result readable without Python, for the run's table and container.
 
-The fields (the "outline") are stored next to the complete value, because a pickle cannot be read
-without its classes and lacks even a named tuple's field names. They are followed by "notes" for the
-table, which give other scalars, such as a ``Decimal``, as numbers or text, and by the
-columns of the result's data frames, for the container.
+A pickle cannot be read without its classes. So the entry point, ``with_fields``, puts up to three
+blocks before it: the result's named scalars (``_Outline``), other scalars such as a ``Decimal`` as
+numbers or text (``_Notes``), and the columns of its data frames (``_Frames``). It also records the
+names and types of a tuple's members, and names the part of a result that cannot be pickled.
 """
 
 from __future__ import annotations
@@ -47,10 +47,10 @@ _SCALARS = frozenset({type(None), bool, int, float, str})
 def with_fields(
     stored: Callable[[Any, str], Any], frame_of: Callable[[Any], Any], value: Any, form: str
 ) -> tuple[str, Any]:
-    """Calls ``stored`` (see ``results.py``), and adds the fields that its output would hide.
+    """Serializes a value with the function ``stored`` of ``results.py``, and adds its fields.
 
     There are two extra kinds: ``named`` is a tuple of datasets, with their names if it has any,
-    and ``outputs`` is a tuple that is stored as one value. ``frame_of`` is that of ``frames.py``.
+    and ``outputs`` is a tuple that is stored as one value. ``frame_of`` converts a data frame.
     """
     try:
         kind, content = stored(value, form)
@@ -150,11 +150,11 @@ def _pickle_with_fields(pickled: bytes, value: Any, frame_of: Callable[[Any], An
 
 
 class _Frames:
-    """Lists a result's data frames, and what is beside them; see ``FramePart`` in TypeScript."""
+    """Lists a result's data frames and its other entries; see ``FramePart`` in TypeScript."""
 
     def __init__(self, frame_of: Callable[[Any], Any]) -> None:
         self._frame_of = frame_of
-        self._room = FRAME_SEARCH_MAX
+        self._entries_left = FRAME_SEARCH_MAX
         self._count = 0
 
     def parts_of(self, value: Any) -> list[list[Any]]:
@@ -175,13 +175,13 @@ class _Frames:
             self._count += 1
             return [[place, "frame", frame]]
         as_it_is = [] if is_readable else [[place, "value", value]]
-        if len(path) >= DEPTH_MAX or self._room <= 0:
+        if len(path) >= DEPTH_MAX or self._entries_left <= 0:
             return as_it_is
         fields = entries_of(value, is_whole=not path)
         entries = _items_of(value, is_whole=not path) if fields is None else fields
         if not entries:
             return as_it_is
-        self._room -= len(entries)
+        self._entries_left -= len(entries)
         count = self._count
         parts = [] if fields is not None and not path else [[place, "opened", None]]
         is_dict = fields is not None and type(value) is dict and set(map(type, value)) == {str}
@@ -221,7 +221,7 @@ class _Notes:
     """Lists the scalars that the outline cannot fully describe; see ``FieldNote`` in TypeScript."""
 
     def __init__(self) -> None:
-        self._room = FIELDS_MAX
+        self._entries_left = FIELDS_MAX
 
     def of(self, value: Any, path: list[str], is_outlined: bool) -> Iterator[list[Any]]:
         place = path or ["result_0"]
@@ -236,10 +236,10 @@ class _Notes:
         if entries is None:
             if note := _note(value, is_outlined and (bool(path) or value is None)):
                 yield [place, *note]
-        elif len(path) >= DEPTH_MAX or len(entries) > self._room:
+        elif len(path) >= DEPTH_MAX or len(entries) > self._entries_left:
             yield [place, "unshown", None]
         else:
-            self._room -= len(entries)
+            self._entries_left -= len(entries)
             # Keys such as NumPy's strings cannot be read from the outline.
             is_outlined = is_outlined and all(type(name) is str for name in entries)
             for name, entry in entries.items():
@@ -300,15 +300,15 @@ class _Outline:
     """Builds a result's outline: nested dicts of its scalar fields."""
 
     def __init__(self) -> None:
-        self._room = FIELDS_MAX
+        self._entries_left = FIELDS_MAX
 
     def of(self, value: Any, depth: int) -> Any:
         entries = entries_of(value, is_whole=depth == 0) if depth < DEPTH_MAX else None
         if entries is None:
             return _single(value)
-        if not 0 < len(entries) <= self._room:
+        if not 0 < len(entries) <= self._entries_left:
             return OTHER
-        self._room -= len(entries)
+        self._entries_left -= len(entries)
         return {name: self.of(entry, depth + 1) for name, entry in entries.items()}
 
 

@@ -1,4 +1,5 @@
-// Reads the fields of results stored in `.msgpack` and `.pickle` files. Code in them is never loaded, and
+// Reads results that HDF5 cannot hold, which are stored in `.msgpack` and `.pickle` files. `objectFiles` lists
+// those files of a result, and `readFields` flattens one into named fields. Code in them is never loaded, and
 // large arrays are only located, not read.
 
 import { asArray, type NDArray } from "@acme/hdf5";
@@ -48,7 +49,7 @@ export function objectFiles(
 const contentOf = ({ content }: WrittenResult): Buffer | undefined =>
   content === undefined ? undefined : Buffer.from(content, "base64");
 
-interface StoredFrame {
+interface StoredDataFrame {
   readonly path: readonly string[];
   readonly frame: Frame;
   /** Whether it is the call's whole result. */
@@ -60,8 +61,8 @@ export interface StoredFields {
   readonly fields: readonly Field[];
   readonly notes: readonly FieldNote[];
   /** Only with the option `withFrames`. */
-  readonly frames: readonly StoredFrame[];
-  /** Returns where a view of the pickle starts in the file, or undefined for any other bytes. */
+  readonly frames: readonly StoredDataFrame[];
+  /** Returns the offset of these bytes in the file, or undefined unless they are part of its pickle. */
   offsetOf(data: Uint8Array): number | undefined;
   /** Maps the placeholder buffers of unread arrays to their offsets in the file. */
   readonly unread: ReadonlyMap<ArrayBufferLike, number>;
@@ -108,7 +109,7 @@ export function readFields(
   };
 }
 
-/** Removes the handles of frames and of the collections around them, and adds the other entries of those. */
+/** Returns the fields other than data frames. A list or dict that holds a frame is replaced by its entries. */
 function fieldsBesideFrames(fields: readonly Field[], parts: readonly FramePart[]): Field[] {
   const byKey = new Map(fields.map((field) => [fieldKey(field.path), field]));
   for (const [path, kind, value] of parts) {

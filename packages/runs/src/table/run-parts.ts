@@ -1,5 +1,6 @@
-// Computes the states of the parts of a run that calls of other runs read: for a call when it reads them, and
-// for a plan that compares them. `core/run-reads.ts` lists the parts.
+// A call can read parts of another run: a result, the table, the count or a log (see `core/run-reads.ts`).
+// This file fingerprints those parts, so that a later change outdates the call. `RunParts` records the
+// fingerprints while the call reads, and `currentRunParts` computes them again for a plan to compare.
 import { createHash, hash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { getOrInsert } from "@acme/runtime/values";
@@ -21,7 +22,7 @@ import { pythonRowLine } from "./results-table.js";
 import { arrayShapes, positionOf, readCallArrays } from "./stored-calls.js";
 import type { TableRows } from "./table-rows.js";
 
-/** The state of a result that cannot be read. */
+/** The fingerprint of a result that cannot be read. */
 const noResult = "none";
 const runExists = "found";
 
@@ -46,7 +47,7 @@ export class RunParts {
   readonly #state: RunState;
   #table: TableRows | undefined;
   /** A call may ask for one part many times. */
-  readonly #states = new Map<RunPart, Promise<string>>();
+  readonly #fingerprints = new Map<RunPart, Promise<string>>();
 
   constructor(state: RunState, table?: TableRows) {
     this.#state = state;
@@ -56,12 +57,15 @@ export class RunParts {
   /** Notes a part before it is read, so that a change in between outdates the call. */
   async note(part: RunPart): Promise<void> {
     const listener = activeReadListener();
-    listener?.note(this.#nameOf(part), await getOrInsert(this.#states, part, () => this.of(part)));
+    listener?.note(
+      this.#nameOf(part),
+      await getOrInsert(this.#fingerprints, part, () => this.fingerprint(part)),
+    );
   }
 
   /** Like `note`, for getters. Returns the value. */
   noted<T>(part: "count" | "columns", value: T): T {
-    activeReadListener()?.note(this.#nameOf(part), this.#ofOutline(part));
+    activeReadListener()?.note(this.#nameOf(part), this.#outlineFingerprint(part));
     return value;
   }
 
@@ -69,13 +73,13 @@ export class RunParts {
     return readName({ ...this.#state.storedRun.paths, part });
   }
 
-  /** @param known - earlier states of this part */
-  async of(part: RunPart, known: Iterable<string> = []): Promise<string> {
+  /** @param known - earlier fingerprints of this part */
+  async fingerprint(part: RunPart, known: Iterable<string> = []): Promise<string> {
     const [kind, number] = part.split(" ");
     if (part === "run") return runExists;
     if (part === "table" || part === "columns")
       this.#table ??= (await openTable(this.#state)).table;
-    if (part === "count" || part === "columns") return this.#ofOutline(part);
+    if (part === "count" || part === "columns") return this.#outlineFingerprint(part);
     if (part === "table") return hashTable(this.#table as TableRows);
     if (part === "status") {
       const calls = await this.#state.calls();
@@ -85,15 +89,15 @@ export class RunParts {
     if (at === undefined || !Number.isInteger(at) || at < 0 || at >= this.#state.count)
       return noResult;
     if (kind === "log") return hashJson(await logReader(this.#state.storedRun)(Number(number)));
-    return this.#ofResult(at, known);
+    return this.#resultFingerprint(at, known);
   }
 
-  #ofOutline(part: "count" | "columns"): string {
+  #outlineFingerprint(part: "count" | "columns"): string {
     const { inputColumns, resultColumns } = this.#table ?? {};
     return part === "count" ? `${this.#state.count}` : hashJson([inputColumns, resultColumns]);
   }
 
-  async #ofResult(at: number, known: Iterable<string>): Promise<string> {
+  async #resultFingerprint(at: number, known: Iterable<string>): Promise<string> {
     const [call] = await this.#state.callsAt([at]);
     if (call?.result === undefined) return noResult;
     const { revision, endedMs, written } = call.result;
@@ -154,20 +158,20 @@ async function hashTable(table: TableRows): Promise<string> {
   return shortened(content.digest("hex"));
 }
 
-/** Returns today's state of each part of another run that these entries name. */
+/** Returns today's fingerprint of each part of another run that these entries name. */
 export async function currentRunParts(entries: Iterable<Dependency>): Promise<Map<string, string>> {
   const known = new Map<string, Set<string>>();
   for (const [kind, name, state] of entries)
     if (kind === "result") getOrInsert(known, name, () => new Set()).add(state);
   const runs = new Map<string, Promise<RunParts | undefined>>();
-  const states = new Map<string, string>();
+  const fingerprints = new Map<string, string>();
   for (const [text, earlier] of known) {
     const { folder, name, part } = parseRead(text);
     const parts = await getOrInsert(runs, `${folder}/${name}`, () => openParts(folder, name));
-    states.set(text, (await parts?.of(part, earlier)) ?? noRun);
-    if (states.size % rerunLimits.filesPerTurn === 0) await nextTurn();
+    fingerprints.set(text, (await parts?.fingerprint(part, earlier)) ?? noRun);
+    if (fingerprints.size % rerunLimits.filesPerTurn === 0) await nextTurn();
   }
-  return states;
+  return fingerprints;
 }
 
 /** A run that is damaged or unreadable is as good as gone. */
