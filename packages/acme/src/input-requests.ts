@@ -1,5 +1,6 @@
-// Reads options such as `--mem-per-call '{mem}'` from a column of the inputs, and takes the column out of the
-// inputs unless the calls use it. Whether a size or count is valid is left to the map.
+// An option such as `--mem-per-call '{mem}'` takes each call's value from a column of the inputs. `extractRequests`
+// reads such columns, and removes them from the inputs unless the calls use them. `resumedRequests` reads them for
+// a resumed run. The map checks later whether a size or count is valid.
 import { type CallValues, Each, each, namesColumn, type PerCallOptions } from "@acme/client";
 import { isPlainObject, withPlainNumbers } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";

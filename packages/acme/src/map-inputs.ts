@@ -1,5 +1,5 @@
-// Turns `--input`, `--files` and `--share` into the arguments of a map: ranges, lists, tables, and how
-// several of them are combined. The types of single values are decided in input-values.ts.
+// Turns `--input`, `--files` and `--share` into the arguments of a map: ranges, lists, tables, and how several of
+// them are combined. Start at `readInputs`. The types of single values are decided in input-values.ts.
 
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";

@@ -1,5 +1,6 @@
-// Refuses a dependency on one index of a job that has none, such as an outcome job. SLURM takes that for a job
-// which has ended long ago, and starts the dependent job at once.
+// Refuses a `--dependency` on an array index, such as `afterok:123_4`, if job 123 is not an array. The job that
+// `acme sbatch --parsable` prints is not one. SLURM would assume that `123_4` ended long ago, and start the
+// dependent job at once.
 import { MapUsageError } from "../errors.js";
 import type { Directives } from "./directives.js";
 import { queryJob } from "./slurm-commands.js";

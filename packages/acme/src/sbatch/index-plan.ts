@@ -1,4 +1,5 @@
-// Decides what a command of `acme sbatch` does with each index of its run.
+// `acme sbatch` can be repeated on the same run with another `--array` range. `mergeIndices` decides which array
+// indices the run then has, and `indexStates` whether each is kept, computed or left out.
 //
 // Example: indices 1 to 4 have failed, and the command has `--array=1`. The run keeps all four as its inputs. A
 // plain command computes all four, three of them as earlier ones. With `--only` it leaves those three out.

@@ -1,12 +1,13 @@
-// The job that `--parsable` prints. It stands for one submission: it waits for the run's jobs, and then ends
-// with the submission's outcome, so that `afterok` and `afternotok` mean what they mean for an array.
+// `acme sbatch --parsable` must print one job id for other jobs to depend on, but a run has many jobs. So it
+// submits an extra "outcome job", which waits for them and then succeeds or fails as the submission did. `afterok`
+// and `afternotok` then work as for an array. `submitOutcomeJob` submits it; `runOutcomeJob` runs inside it.
 //
 // - It is submitted first, so that a quota has room for it. A begin time holds it back until the run is
 //   recorded; unlike `--hold`, that ends even if this process is killed.
 // - The run's processes keep its dependency current. If it still starts too early, it requeues itself.
 // - It exits with 0 only if the run has recorded that the submission succeeded.
-// - The step before a submission may outdate the results that it keeps. The job checks those last. It then
-//   fails, or with `--update` runs the command once more.
+// - An earlier pipeline step may outdate the results that the submission keeps. The job checks them last.
+//   If they are outdated, it fails, or with `--update` runs the command once more.
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";

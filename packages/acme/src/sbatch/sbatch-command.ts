@@ -1,4 +1,6 @@
-// Implements `acme sbatch`: translates a batch script into a detached map of a command.
+// Implements `acme sbatch`, which runs a SLURM batch script as a detached map with one call per array index. Start
+// at `SbatchCommand.run`. It compares the script with the stored run, and submits the indices that need computing.
+// If the run is still active, the command is stored instead, and runs again once the run has ended.
 import { exec } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { basename, resolve } from "node:path";

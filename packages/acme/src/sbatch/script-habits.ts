@@ -1,5 +1,6 @@
-// Searches the text of a batch script for what it assumes about its job. The text includes helpers in other
-// languages, where a name counts as much as in the shell, so it is not parsed.
+// A batch script may assume that it has a job to itself, but acme runs many calls in one job. This file searches
+// the script for such assumptions, to give each call its own job, refuse the script or warn the user. It uses
+// patterns and no shell parser, because the text includes helper scripts in other languages.
 import { MapUsageError } from "../errors.js";
 import type { Directives } from "./directives.js";
 

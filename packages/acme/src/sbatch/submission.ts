@@ -1,4 +1,6 @@
-// Reads a batch script and the options that were typed for it, and describes it for its calls.
+// Prepares a batch script for `acme sbatch`. `readSubmission` reads and validates the script, and merges its
+// `#SBATCH` lines with options from the environment and the command line. `describeScript` turns the result into
+// the `BatchScript` that workers receive. `defaultFolder` chooses the name of the run folder.
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";

@@ -1,5 +1,6 @@
-// Handles the `acme serve` requests of an `Executor`. Its maps run beside later requests, and tell of their
-// calls in events.
+// Python's `Executor` submits calls one by one to "growing" maps, whose inputs arrive while they run. `GrowingMaps`
+// handles its requests to `acme serve`. The maps run in the background while later requests are answered, and the
+// outcome of each call is sent to Python as an event.
 import {
   endKeptJobs,
   type GrowingMap,

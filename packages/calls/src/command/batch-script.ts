@@ -1,5 +1,6 @@
-// A script that was written for `sbatch`, as part of a command, and what it sees in one call: its
-// interpreter, its environment variables and the names of its logs.
+// Defines `BatchScript`, the description of an `sbatch` script that workers receive, and imitates SLURM for each of
+// its calls. `prepareScript` copies the script, and returns its interpreter and environment variables.
+// `logLocation` expands log names such as `slurm-%A_%a.out`.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir, userInfo } from "node:os";
 import { join, resolve } from "node:path";

@@ -1,4 +1,6 @@
-// Turns what an attempt of a call has used and written into a line of the run's observations.
+// A run stores what each call used and wrote, so that a rerun can tell which results are outdated.
+// `AttemptLines.record` builds the line that is stored for one attempt of a call. It combines the observed file
+// accesses, the declared files, and what the process still holds from imports and earlier calls.
 
 import {
   type AttemptLine,

@@ -1,4 +1,5 @@
-// What a worker receives with the calls of a task, and where it puts their results.
+// The types of what a worker receives with a task of a map: `CallJob` has the settings that all calls share (it is
+// not a batch job), and `SentCalls` the calls of this task. `ResultStore` is where the worker puts their results.
 
 import type { ArrayHolder, CallLayout, RunIdentity } from "@acme/runs/write";
 import type { CallShare } from "../call-variables.js";

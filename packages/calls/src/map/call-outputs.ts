@@ -1,4 +1,6 @@
-// Decides which files that a call has written belong to its result, and whether it has built on an outdated one.
+// Rules for the files that a call has written. `essentialOutputs` selects those that its result relies on, and
+// `declaredOutputs` those that the `makes` option names. `staleOutputsUsed` detects that the call has built on an
+// outdated file which an earlier call left behind.
 import { basename, resolve } from "node:path";
 import {
   type Dependency,

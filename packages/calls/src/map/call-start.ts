@@ -1,5 +1,6 @@
-// One start of a call that continues from its checkpoints. It notes which files the call has written, by which
-// later starts tell whether it makes progress.
+// With the `checkpoints` option, a call can outlast a job: it is started again in the next one, and continues from
+// its own files. `CallStart` runs one such start; begin at `run`. It warns the call before the job's time limit,
+// and records the files that the call writes, so that later starts can tell whether it makes progress.
 import { hostname } from "node:os";
 import { isAcmeError } from "@acme/protocol";
 import { isLog } from "@acme/runs/write";
@@ -70,7 +71,7 @@ export class CallStart implements ContinuedCall {
   }
 
   /**
-   * Runs the call, unless its earlier starts speak against that.
+   * Runs the call, unless its earlier starts made no progress, were too many, or used outdated outputs.
    *
    * @throws CallNotContinuedError, StaleOutputError; the error that moves the task to another worker
    */

@@ -1,5 +1,6 @@
-// Records on a worker what each call uses and writes, whether it is a program, Python or JavaScript. When the
-// run is started again, its plan compares these records with the state of that day.
+// Records on a worker what each call uses and writes, whether it is a program, Python or JavaScript. A rerun
+// compares these records with the current state to find outdated results. Start at `TaskWatch.begin`, which creates
+// a `CallWatch` for each call. Its `succeed` rejects a value that is built on an outdated or overwritten file.
 import { relative } from "node:path";
 import {
   appendObserved,

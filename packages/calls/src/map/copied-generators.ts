@@ -1,5 +1,6 @@
-// Notices a JavaScript call that advances its executor's copy of a seeded random generator. The map compares
-// the states from which calls have started: equal ones mean equal numbers.
+// If a JavaScript function uses a seeded random generator, each executor gets its own copy, so calls may draw the
+// same numbers. `watchGenerators` detects that a call has advanced such a copy, and reports the state that it
+// started from. The map compares these states: equal states mean equal numbers.
 import { createHash } from "node:crypto";
 import type { CallUsage } from "@acme/runs";
 import { orElse } from "@acme/runtime/values";

@@ -1,5 +1,6 @@
-// Finds the time and place of a call whose report no coordinator has received, in the records of its starts.
-// Its memory and worker are not recorded there.
+// A call's report is lost if the call ends while its detached run has no coordinator. For a call that continues
+// from checkpoints, this file recovers the duration, host and job from the records of its starts (see
+// `starts/start-files.ts`). Those records have neither its memory use nor its worker.
 import { existsSync } from "node:fs";
 import { openSeries, type StartRecord, totalMs } from "../starts/core/start-rules.js";
 import { readStarts, startsFolder } from "../starts/start-files.js";

@@ -1,5 +1,6 @@
-// Holds what a Python process or a JavaScript executor carries from call to call: what its imports and earlier
-// calls have used, and what was not observed in it.
+// A Python process or JavaScript executor runs many calls, and a call may rely on what an import or an earlier call
+// has loaded. `ProcessWatch` collects these dependencies for one process, so that they are recorded for later calls
+// too. It also remembers the gaps: the reasons why something in the process could not be observed.
 
 import { randomUUID } from "node:crypto";
 import type { CodeUse } from "@acme/protocol";
@@ -85,7 +86,7 @@ export class ProcessWatch {
   /** A process imports the modules anew for each map. */
   beginMap(sharedArgs: readonly unknown[]): void {
     this.persistent.beginMap(sharedArgs);
-    // A session may return to the process, whose entries are then others than it has recorded.
+    // An earlier session may use this process again, and what it has recorded of the entries is outdated by then.
     this.#sessions = new WeakMap();
     this.modules.clear();
     this.#uses = [];

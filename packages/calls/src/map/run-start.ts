@@ -1,4 +1,6 @@
-// Runs the task of a call that continues from its checkpoints, as one of that call's starts.
+// With the `checkpoints` option, a call may be started several times, in successive jobs. `runAsStart` wraps the
+// task of such a call. It waits until the previous start is over, runs the task as the next `CallStart`, and
+// reschedules it if it is interrupted.
 import { dirname } from "node:path";
 import { isAcmeError } from "@acme/protocol";
 import { runningTask } from "@acme/runtime/task";

@@ -1,5 +1,6 @@
-// Reads the records of a call while it runs, and has them written when there are new ones. A call may be
-// killed at any moment, and the files that it leaves, such as a checkpoint, must then still have a known maker.
+// A call may be killed at any moment, and the run must still know which call made the files that it leaves, such as
+// a checkpoint. So `RunningRecords` polls the file accesses of a running call, and passes them to a `write`
+// callback when there are new ones. It limits the time spent on this, and skips quick calls.
 import { orElse } from "@acme/runtime/values";
 import { runningRecordLimits } from "../limits.js";
 import { type NodeRecorder, unrecorded } from "../observe/node-records.js";

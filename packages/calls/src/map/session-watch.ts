@@ -1,5 +1,6 @@
-// Holds what one worker thread knows of one session's observations, and writes their lines. What many calls
-// have in common is written once. The lines reach the disk before the results do.
+// Workers record what calls use and write, as lines in the run folder. `SessionWatch` buffers and writes these
+// lines for one worker thread and one session (a start or resume of a run); `sessionWatch` returns the instance.
+// What many calls have in common is written once. The lines reach the disk before the results do.
 
 import { hash, randomUUID } from "node:crypto";
 import { readFileSync, realpathSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Runs the calls of one task in sequence, and builds their report. A failed call does not affect the others.
+// Runs the calls of one task in sequence on a worker, stores their results and builds the task's report. A failed
+// call does not affect the others. Start at `TaskCalls.run`.
 import { hostname } from "node:os";
 import { isAcmeError } from "@acme/protocol";
 import type { CallUsage } from "@acme/runs";

@@ -1,4 +1,6 @@
-// Decides which variables of a worker must change so that calls get those of the program.
+// Calls should see the environment variables of the user's program, but a worker may have been started with others.
+// `variableChanges` computes which to set or remove. It leaves alone those that describe the job or the node, and
+// the values from a job's prologue that the program has not changed.
 import { readInherited, timeZoneName } from "@acme/runtime";
 import { type Environment, isUsersVariable } from "../observe/variables.js";
 

@@ -1,4 +1,6 @@
-// Reads the current state of paths in the form that dependencies have, for workers and plans alike.
+// A dependency stores the state in which a call saw a path, such as "absent", a size or a link's target.
+// `currentValue` reads that state as it is now. Workers and plans both use it, so that their values are comparable.
+// `SeenFolders` caches the entries of the folders that calls list.
 import { readFileSync, readlinkSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";

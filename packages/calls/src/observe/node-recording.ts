@@ -1,4 +1,6 @@
-// Decides whether a use is recorded now, and whether it belongs to a call or to the time outside calls.
+// Hooks in an executor report which files, variables and modules JavaScript code uses. `Recording` collects these
+// records in two lists: one for the running call, and one for the time outside calls, as when modules load.
+// Recording is suspended while acme's own code runs.
 import { nodeObserverLimits } from "../limits.js";
 import type { Caller } from "./node-callers.js";
 import { type NodeRecord, RecordList } from "./node-record-list.js";

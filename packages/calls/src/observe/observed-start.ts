@@ -1,4 +1,6 @@
-// Prepares a program to be started with the observer library, or else without it if it could not load it.
+// acme learns which files a program uses by preloading a library into it (`native/observe.c`). `ObservedStart`
+// checks that the program can load the library, provides the environment variables that preload it, and reads its
+// records. A program that cannot load it runs unobserved.
 import { realpathSync } from "node:fs";
 import { hasSameSizeAndTime, stampFrom, stampOf } from "@acme/runs/write";
 import { orElse } from "@acme/runtime/values";

@@ -1,7 +1,7 @@
-// Decides which later calls of a process depend on what an earlier call has read, tested or listed. With a cache
-// or lazy loading, they use the answer without asking again. An entry is "persistent" if all later calls depend
-// on it, which is assumed unless its path contains an input of the call. The maps of one process are treated as
-// one long map, in which an argument that differs between them is such an input.
+// A process may cache what one call has read, tested or listed, so later calls can depend on a path without
+// touching it. `PersistentEntries.addCall` decides which do. An entry is "persistent" if all later calls depend on
+// it. That is assumed unless its path contains an input of the call, as `sub-3.csv` does for input 3. The maps of
+// one process are treated as one long map, so an argument that differs between them also counts as an input.
 import { extname } from "node:path";
 import { type Dependency, rerunLimits } from "@acme/runs/write";
 import { addTo, getOrInsert, isPlainObject, isWholeFloat } from "@acme/runtime/values";

@@ -1,7 +1,8 @@
-// Remembers what a process has used in all its maps, to decide whether it may serve another.
+// A Python process or JavaScript executor can be reused for the next map, unless it may hold outdated data.
+// `ProcessReads` remembers what the process has read in all its maps, and `reuseBlocker` checks it for changes.
 //
 // A module or an installed library may still hold the content of any file that the process has read. So a
-// change of one replaces the process, and the files count for the calls of later maps as they do within one.
+// process is replaced if such a file changes. Otherwise, calls of later maps inherit these files as dependencies.
 import {
   type Dependency,
   expandGlob,

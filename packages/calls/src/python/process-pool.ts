@@ -1,5 +1,6 @@
-// Finds the Python process for a call among those of its executor thread: the process of its map, one that an
-// earlier map has left, the spare, or else a new one.
+// Each executor thread keeps its Python processes between calls. `withProcess` chooses one for a call, in this
+// order: the process of the call's own map, one left by an earlier map, the spare (started in advance), or a new
+// one.
 import { runningTask } from "@acme/runtime/task";
 import { pythonProcessLimits } from "../limits.js";
 import { type ProgramContext, programContext } from "../task-context.js";

@@ -1,5 +1,7 @@
-// One Python process of an executor thread, through its life: as a spare, in the calls of a map, and between
-// maps. Like a program, it is stopped together with its descendants.
+// `SlotProcess` manages one Python process of an executor thread. The process may start early as a spare
+// (`prepare`, `adopt`), runs the calls of a map (`use`, `call`), and may be kept for the next map (`reassign`).
+// Start at `use`. Like a program, it is stopped together with its descendants. `process-pool.ts` chooses the
+// process for a call.
 import { existsSync } from "node:fs";
 import { CallProcess, type HeldArrays, PythonException } from "@acme/python";
 import { onAbort, standardError } from "@acme/runtime";

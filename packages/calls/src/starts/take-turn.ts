@@ -1,4 +1,6 @@
-// Lets a call start once its previous start is over, and finds the state in which that has left its files.
+// A call that continues from checkpoints is started several times, and two starts must never run at once.
+// `takeTurn` waits until the previous start is over, and claims the next. `digestOf` fingerprints the call's files,
+// which shows whether a start has made progress.
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";

@@ -1,4 +1,6 @@
-// Finds out from the records of one call whether another call has disturbed it through a file.
+// Calls that run in parallel can spoil each other's results by using the same file name. `findDisturbance` checks
+// the file records of a finished call for two cases. Either another call overwrote a file between this call's write
+// and its read, or this call read a file that another had left under a path with the job's id.
 import { realpathSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { isOnLocalDisk } from "@acme/runtime/files";

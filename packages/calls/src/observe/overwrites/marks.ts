@@ -1,5 +1,7 @@
-// Converts marks to and from records of the kind H. Their second string has the action's first letter, and
-// then the key, the position, the content and `began` in hexadecimal.
+// A mark says how long a file's overwrite log was when a call wrote, read or destroyed the file; see
+// `core/read-back.ts`. This file formats and parses marks, which are stored as file records of the kind H. The
+// second string of such a record has the action's first letter, then the key, position, content and `began` in
+// hexadecimal.
 import type { FileRecord } from "../record-file.js";
 import type { Mark } from "./core/read-back.js";
 

@@ -1,5 +1,6 @@
-// Writes the notes and marks for the file operations of a JavaScript function, as `native/overwrites.h` does
-// for programs.
+// Helps to detect that one call has overwritten another's file; `core/read-back.ts` explains the method. Before a
+// JavaScript function destroys a file's content, `NodeMarks` adds a note to that file's shared log. At reads and
+// writes, it records the log's length as a mark. `native/overwrites.h` does the same for programs.
 import { realpathSync, type Stats } from "node:fs";
 import { statCached, statNow, tryLstat } from "@acme/runtime/files";
 import { overwriteLimits } from "../../limits.js";
@@ -68,7 +69,7 @@ export class NodeMarks {
     this.#writtenKeys.delete(file.key);
   }
 
-  /** Returns undefined for a file of this thread's that has no log, and so is nobody else's. */
+  /** Logs the file's content. Returns undefined if this thread wrote the file and it has no log, so is not shared. */
   #note(file: LoggedFile): WrittenNote | undefined {
     const { path, key, stats } = file;
     if (this.#writtenKeys.has(key) && this.logs.length(key) === 0) return undefined;

@@ -1,5 +1,6 @@
-// Reads and writes the overwrite logs of a session, in the format of `native/overwrites.h`. A log is named by
-// a hash of its path, and has four 64-bit numbers per note.
+// Before a call overwrites or removes a file, it appends a note to that file's log, which all workers of a session
+// share; `core/read-back.ts` explains why. `OverwriteLogs` reads and writes these logs, in the format of
+// `native/overwrites.h`. A log is named by a hash of the file's path, and has four 64-bit numbers per note.
 import {
   closeSync,
   existsSync,

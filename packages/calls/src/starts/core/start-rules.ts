@@ -1,5 +1,6 @@
-// Decides about the starts of a call that continues from its checkpoints: whether the previous start is over,
-// whether another one is worthwhile, and when a start is warned of its job's time limit.
+// With the `checkpoints` option, a call is started again in each new job, and continues from its own files. These
+// pure functions decide whether the previous start is over (`isOver`), whether another is worthwhile (`refusalOf`),
+// and when to warn a start of its job's time limit (`warningAtMs`).
 //
 // A series is the starts of one call up to its result or failure. Each start notes the state in which it found
 // the call's files, so the progress of a start is the difference to what the next one finds.

@@ -1,4 +1,6 @@
-// Puts the stored run that a step of a block continues into that step's folder.
+// A block is a sequence of maps (its steps), such as joblib's `Parallel` calls, and step `k` uses the run folder
+// `k`. If the user adds or reorders steps, a step's results may be in another folder. `arrangeStep` moves or copies
+// the right run into the step's folder; `core/choose-run.ts` chooses it.
 //
 // A run is renamed or copied only by its owner, so never while another process works on it. Each rename is
 // atomic, and leaves every run where the next block looks for it. The map itself then compares its calls with

@@ -1,4 +1,6 @@
-// Reads which calls and code the runs in the folder of a block have.
+// A block is a sequence of maps, such as joblib's `Parallel` calls, with a numbered run folder for each step.
+// `readCandidates` reads the calls and code versions of those runs, so that `core/choose-run.ts` can choose the run
+// that a step continues.
 
 import { join } from "node:path";
 import {

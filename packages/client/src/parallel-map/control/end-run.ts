@@ -1,6 +1,6 @@
-// Ends a detached run: cancels its jobs, records the outcome and runs the user's follow-up command. This is
-// done by the coordinator (which sends the run's calls), by the supervisor (the background process on the
-// submitting machine), or by a process that cancels the run or waits for it.
+// `endRun` ends a detached run: it cancels the jobs, records the outcome and runs the user's follow-up command.
+// This is done by the coordinator (which sends the run's calls), by the supervisor (the background process on the
+// submitting machine), or by a process that calls the public `cancelRun` or `waitForRun`, which are also here.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,5 +1,6 @@
-// Serves `acme sbatch`: queues a submission behind a run that has not ended, and tells an outcome job how its
-// submission has ended.
+// Two services for `acme sbatch`. `submitAfterRun` queues a submission until the active run in its folder has
+// ended. `submissionOutcome` returns how a submission has ended. It is called by the outcome job, the extra job
+// that `--parsable` prints for other jobs to depend on.
 import { findRun, type RunPaths } from "@acme/runs";
 import { isAlive } from "../core/run-jobs.js";
 import { earlierEndPath, type RunEnd, readJson, readRecord } from "../status/records.js";

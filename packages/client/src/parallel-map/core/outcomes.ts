@@ -1,4 +1,6 @@
-// Applies the ends of tasks to the map core's state: each call succeeds, fails or is queued again.
+// The handlers of the map's state machine (`step.ts`) for tasks that have finished, failed, or were lost or killed.
+// Each call of such a task succeeds, fails or is queued again. `onFailed` decides about retries, and `stop` ends
+// the map.
 
 import { mapCoreLimits } from "./limits.js";
 import { raiseMemory, restoreAttempts, scheduleRetry } from "./retries.js";

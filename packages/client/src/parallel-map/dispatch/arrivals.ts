@@ -1,4 +1,5 @@
-// Turns a chunk of inputs into events for the map's core, separating the calls that ended in an earlier session.
+// Turns a chunk of newly read inputs into events for the map's state machine (`core/step.ts`). Calls with a result
+// or a final failure from an earlier session are reported as `known`, and do not run again. The rest are `arrived`.
 import type { CallSize, JobSize, MapEvent, StoredOutcome } from "../core/state.js";
 import type { InputChunk } from "../inputs/call-source.js";
 import type { RunSession } from "../session/run-session.js";

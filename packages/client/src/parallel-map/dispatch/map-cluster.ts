@@ -1,5 +1,7 @@
-// Builds the task that runs a map's calls on any cluster. Also defines the `CallSender` interface and
-// `LocalSender`, which runs the task in this process.
+// `buildMapTask` builds the task that runs a map's calls on any cluster: the user's function, bundled with the
+// settings that workers need. `callOutcomes` converts the report of such a task into one outcome per call. This
+// file also defines `CallSender`, the interface for sending tasks, and `LocalSender`, which runs them in this
+// process.
 
 import { randomInt, randomUUID } from "node:crypto";
 import {

@@ -1,5 +1,5 @@
-// Lets the growing maps of one `Executor` use the same workers. The first map that needs any starts them and
-// owns them, so it must end last.
+// One Python `Executor` may run several growing maps (maps whose calls are submitted one by one). `SharedCluster`
+// lets them use the same workers. The first map that needs workers starts and owns them, so it must end last.
 import { setTimeout as sleep } from "node:timers/promises";
 import { LocalCluster } from "@acme/cluster";
 import { type Deferred, deferred } from "@acme/runtime";

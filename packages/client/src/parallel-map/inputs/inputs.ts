@@ -1,5 +1,6 @@
-// Turns the arguments of a map into its calls, by deciding which are distributed and which are shared. As
-// in ACME, lists are zipped and everything else is broadcast.
+// Turns the arguments of a map into its calls, by deciding which are distributed and which are shared. As in ACME,
+// lists are zipped and everything else is broadcast. Start at `zipInputs`; `repeatInputs` and `inputsForCount` are
+// for maps with a given number of calls. `callArguments` returns the arguments of one call.
 
 import type { TypedArray } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";

@@ -1,4 +1,5 @@
-// Tells of the calls that have continued from their checkpoints in further jobs.
+// With the `checkpoints` option, a call that outlasts its job is started again in another. This file polls the
+// records of those starts while a map runs, and prints a progress line for each restart.
 import {
   type CallStarts,
   continuedCalls,

@@ -1,4 +1,6 @@
-// Gathers what a plan needs to tell whether the lists and globs of an array script have only grown.
+// An array script often uses its index to pick a line of a list, or a file of a glob. If items were only added at
+// the end, earlier indices still mean the same, and their results can be kept. `arrayFacts` gathers what a plan
+// needs to check this.
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import {
@@ -56,7 +58,7 @@ interface ArrayRun {
   readonly results: ReadonlyMap<number, ResultInfo>;
 }
 
-/** Undefined for any other map. */
+/** Returns undefined unless the map runs an array script. */
 export function arrayFacts(
   { map, calls, results }: ArrayRun,
   today: Today,

@@ -1,5 +1,5 @@
-// Finds out whether results of version 0.5.0 or earlier may have drawn from copies of one generator, of which
-// calls now get streams of their own.
+// Up to version 0.5.0, the calls of a Python map could get copies of one random generator, and so draw the same
+// numbers. Calls now get a random stream each. `copiedGenerator` checks whether old stored results may be affected.
 import type { StoredResult } from "@acme/runs";
 import { getPickled, getPythonInfo } from "../../python/python-function.js";
 import type { MapInFolder } from "../options/compute-options.js";

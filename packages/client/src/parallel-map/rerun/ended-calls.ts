@@ -1,6 +1,6 @@
-// Records what only the owner of a run can see once its calls have ended: the outputs of calls that were not
-// fully observed, and the final state of the files that several calls have written. After a crash, the next
-// plan does this.
+// Workers cannot record all outputs of calls. After the calls have ended, the run's owner adds the rest with
+// `linesAfterCalls`: the outputs of calls that were not fully observed, and the final state of files that several
+// calls wrote. If the owner crashes first, the next plan does this.
 import {
   absentFile,
   closeSnapshot,

@@ -1,5 +1,6 @@
-// Finds out whether the edits of the user's modules since a result can matter to it. Gathers both versions of
-// their texts, has them outlined, and leaves the decision to `hasSameMeaning`.
+// Not every edit of the user's modules outdates a result: the calls may never have used the edited part.
+// `ModuleEdits.areHarmless` checks this. It loads the old and the new text of each module, splits them into their
+// parts (an "outline"), and leaves the decision to `hasSameMeaning`.
 import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { basename, dirname, join } from "node:path";
@@ -45,7 +46,7 @@ export class ModuleEdits {
     this.#sources = sources;
   }
 
-  /** False wherever that cannot be known, as for the results of earlier releases. */
+  /** Whether the edits cannot affect these calls. False if that is unknown, as for results of earlier releases. */
   readonly areHarmless: Evidence["areEditsHarmless"] = (from, to, calls) =>
     getOrInsert(this.#answers, `${from} ${to} ${calls.revision} ${!!calls.isUnfinished}`, () =>
       this.#judge(from, to, calls),

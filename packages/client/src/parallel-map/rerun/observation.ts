@@ -1,4 +1,6 @@
-// Decides how far the calls of a map can be observed.
+// Workers observe which files each call uses, but that is not always possible, as on Dask's workers or in MPI
+// processes. This file predicts from a map's function and options whether its calls can be observed, and gives the
+// reason (a "gap") if not.
 import { observationOff, observerLibrary, observerLimits } from "@acme/calls";
 import { loadConfig } from "@acme/config";
 import { commandSpec } from "../../command/command.js";
@@ -14,7 +16,7 @@ export const runsOnDask = ({ fn, options }: MapDefinition): boolean =>
 const isJavaScript = ({ fn }: MapDefinition): boolean =>
   commandSpec(fn) === undefined && getPythonInfo(fn) === undefined;
 
-/** Returns why no worker will record anything of a map's calls, if so. */
+/** Returns why workers cannot observe this map's calls at all, or undefined if they can. */
 export function gapOfAllCalls(map: MapDefinition): string | undefined {
   if (runsOnDask(map)) return "the calls ran on Dask's workers";
   if (!isJavaScript(map)) return undefined;

@@ -1,5 +1,6 @@
-// Builds the error with which a plan stops a command before any work: what has changed, which calls that
-// concerns, and the ways on.
+// A rerun is refused before any work if the inputs, the code or the files behind stored results have changed, and
+// the user has not said what to do. `findRefusal` builds that error from the plan. Its message says what changed,
+// which calls are affected, and which options let the user continue.
 import { StaleOutputError } from "@acme/calls";
 import {
   type CallNamer,

@@ -1,5 +1,6 @@
-// Gathers the evidence for a plan: what a run has recorded of its dependencies, and their state today. This is
-// done both before and after the calls run.
+// To find outdated results, a plan compares what the calls depended on with the current state. `inspectFiles`
+// gathers both sides as the plan's `Evidence`: it loads the run's records, and examines the files that they name.
+// It runs both before and after the calls. This file also matches paths against the `ignore` option.
 
 import { isAbsolute } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";

@@ -1,4 +1,6 @@
-// Says when two submissions of a batch script compute the same, and otherwise names what differs.
+// Decides whether a resubmitted batch script still computes the same results. `identifyScript` hashes its text
+// without the `#SBATCH` lines, its `--input` and the variables that affect results. If two submissions differ,
+// `scriptChanges` describes the differences for the user.
 import { hash } from "node:crypto";
 import { type BatchScript, type CommandSpec, templateText } from "@acme/calls";
 

@@ -1,5 +1,6 @@
-// Finds the dependencies that the submitting program knows for all calls of a map: the variables and shell
-// functions that a command's text names, the interpreter of a function, and the search paths for code.
+// Some dependencies are the same for all calls of a map, and known before any call runs. `mapSettings` collects
+// them, so that a rerun notices a change. They include the variables and shell functions that a command's text
+// names, the interpreter of a function, and search paths such as `PYTHONPATH`.
 import { readFileSync, realpathSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { type CommandSpec, softwareVersion, templateText, variableState } from "@acme/calls";

@@ -1,5 +1,6 @@
-// Stores, compares and restores the function of a run. JavaScript functions are serialized. Commands and
-// Python functions are stored as plain data, so that they do not depend on the acme version.
+// Serializes (`serializeCode`), compares (`codeDifferences`) and restores (`restoreFunction`) the function that a
+// run stores. JavaScript functions are serialized. Commands and Python functions are stored as plain data, so that
+// they do not depend on the acme version.
 
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Answers a plan's questions about the present state of files, variables and software.
+// A plan compares the dependencies that calls have recorded with their present state. `lookAtToday` builds `Today`,
+// the object through which the plan looks up that state for files, folders, variables and software.
 
 import { delimiter, dirname } from "node:path";
 import { currentValue, findProgram, variableState } from "@acme/calls";

@@ -1,5 +1,6 @@
-// Rewrites the table of a run whose calls are scikit-learn's fits of one fold each. Folds get numbers, and a
-// fit whose error scikit-learn has turned into a score counts as failed.
+// In a scikit-learn cross-validation or search, each call fits a model on one fold. `readFits` adapts the table of
+// such a run for the HTML report. It numbers the folds and candidates, and marks a fit as failed if scikit-learn
+// has caught its error and returned a score instead.
 import type { Cell, PageColumn } from "@acme/protocol/dashboard";
 import type { OpenTable } from "@acme/runs";
 import { shortenMiddle } from "@acme/runtime/text";

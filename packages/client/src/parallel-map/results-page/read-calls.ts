@@ -1,5 +1,5 @@
-// Reads the table of a report, with what the run's own table lacks: the causes of errors, and the folds and
-// candidates of scikit-learn.
+// `readPageCalls` reads the table of calls for a run's HTML report. It adds what the run's own table lacks: the
+// cause of each error and, for a scikit-learn run, the fold and candidate of each call.
 import { join } from "node:path";
 import type { PageColumn, Search } from "@acme/protocol/dashboard";
 import { type CallState, errorFilePath, isLink, type OpenTable, type StoredRun } from "@acme/runs";

@@ -1,5 +1,6 @@
-// Runs a map whose calls Python submits one after another, as for its `Executor`. A call that the run folder
-// has is answered at once, and workers start only for the first call that it lacks.
+// A growing map gets its calls one by one while it runs, as from Python's `Executor`. `GrowingMap.submit` answers a
+// call at once if the run folder already has its result, and otherwise passes it to the running map. Workers start
+// only when the first call has to be computed.
 import type { SubmittedCall } from "@acme/protocol";
 import { deferred } from "@acme/runtime";
 import type { Client } from "../../client.js";

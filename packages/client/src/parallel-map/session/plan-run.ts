@@ -1,6 +1,6 @@
-// Computes a map's plan: which results to keep and which calls to run. Loads the stored run, compares the
-// map with it, and prepares the records that accepting the plan would write. This is read-only and does not
-// require owning the run.
+// Computes a map's plan: which results to keep and which calls to run. Start at `planRun`. This file loads the
+// stored run, compares the map with it, and prepares the records that accepting the plan would write. This is
+// read-only and does not require owning the run.
 
 import { randomInt, randomUUID } from "node:crypto";
 import { join } from "node:path";

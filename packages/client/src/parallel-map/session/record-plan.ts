@@ -1,4 +1,6 @@
-// Brings the record of a run's dependencies up to date with a plan, and drops what no result needs any more.
+// A run's `FileRecord` stores which versions of files, code and settings its results were computed with.
+// `recordPlan` updates it for a new plan: it adds the new versions and the changes that the user has accepted, and
+// drops what no result needs any more.
 
 import { type FileRecord, hasSameContent, isListedAtStart } from "@acme/runs";
 import type { Comparison } from "../rerun/compare-run.js";

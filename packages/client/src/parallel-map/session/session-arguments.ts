@@ -1,5 +1,6 @@
-// Knows the arguments of a session's calls as columns, for the container. Those of lazy inputs are recorded as
-// they are read.
+// Supplies the arguments of a session's calls as columns for the container (the HDF5 file with all results). Lazy
+// inputs, such as a generator, are not known in advance. Their arguments are recorded as they are read, and checked
+// against those of existing results.
 import {
   argumentColumns,
   type ContainerContent,

@@ -1,5 +1,7 @@
-// Maintains the record of a run's dependencies during a session. Records what the plan has found, hashes files
-// while the cluster starts, tells workers what to watch, and finally detects changes made during the calls.
+// A run records the files that its results depend on. `SessionFiles` maintains that record during one session (a
+// start or resume). `create` adds what the plan has found, and hashes small files while the cluster starts. `rules`
+// tells workers what to observe, and `begin` starts hashing large files. After the calls, `end` warns about files
+// that changed while they ran.
 
 import { join } from "node:path";
 import {

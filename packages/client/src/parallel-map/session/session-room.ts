@@ -1,4 +1,5 @@
-// Gives up the earlier versions of results when a session finds the disk or a quota full, so that it can go on.
+// A run keeps the earlier versions of results that an update has replaced. If the disk or a quota is full,
+// `SessionRoom` deletes those versions and retries the failed write, so that the run can continue.
 import { deleteReplaced, lacksRoom } from "@acme/runs";
 import type { OwnedRun } from "./open-run.js";
 
@@ -10,7 +11,7 @@ export class SessionRoom {
     this.#run = run;
   }
 
-  /** Whether there may be anything to give up. */
+  /** Whether there may be earlier versions to delete. */
   get hasReserve(): boolean {
     return (this.#run.storedRun.run.revision ?? 0) > 0;
   }
@@ -25,7 +26,7 @@ export class SessionRoom {
     return this.#deleting;
   }
 
-  /** Runs a write that can be repeated, and runs it again if it lacked room that could be made. */
+  /** Runs a repeatable write. If the disk is full, deletes the earlier versions and retries once. */
   readonly write = async <T>(write: () => Promise<T>): Promise<T> => {
     try {
       return await write();

@@ -1,5 +1,6 @@
-// Gathers what a session (one start or resume) needs: its folder and, once its run is open, attributes, warnings,
-// the files to watch, and records of earlier sessions.
+// Prepares a session (one start or resume of a run). `findMapFolder` finds or creates the run folder. Once the run
+// is open, `readSessionSetup` gathers the container's attributes, the warnings, the files to watch and the records
+// of earlier sessions.
 import { type Attributes, encodeFile, file } from "@acme/hdf5";
 import {
   earlierAttributes,

@@ -1,4 +1,6 @@
-// Gives each call of a growing map its position in the run, and reads the results for Python.
+// A growing map gets its calls one by one from Python, perhaps in another order than last time. `StoredCalls.place`
+// finds each call's position in the run by its key. A call gets a new position if it is new, or if a file that it
+// read has changed. `read` returns a stored result for Python.
 import type { SubmittedCall } from "@acme/protocol";
 import {
   appendSubmitted,

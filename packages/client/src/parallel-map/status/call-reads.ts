@@ -1,5 +1,6 @@
-// Records what Python reads of runs during an observed call. The preloaded library leaves such a server alone,
-// since the call depends on the results that it gets, and not on the files in which the server looks for them.
+// A Python call can read another run's results, through an `acme serve` process. `CallReads` runs in that server,
+// and records those reads as dependencies of the call. The preloaded observer library ignores the server, because
+// the call depends on the results that it gets, and not on the files that the server opens to find them.
 import { appendFileSync, chmodSync, constants } from "node:fs";
 import { listenToReads, parseRead } from "@acme/runs";
 import { orElse } from "@acme/runtime/values";

@@ -1,5 +1,6 @@
-// Recognizes two patterns in the order of a call's file operations: filling a cache, and reading what was
-// already there under the id of its job.
+// Helps `disturbance.ts` to decide from the order of a call's file operations whether sharing a file is harmful.
+// `fillsCache` recognizes a call that fills a cache, which is harmless. `jobPathTest` and `leftAndFound` reveal a
+// call that reads a file which already existed under its job's id.
 
 /** One operation, with the letter of its record. `from` is the old name of a renamed file. */
 export interface FileStep {
