@@ -1,4 +1,7 @@
-// Defines the targets that a client can connect to, and resolves each to an address and credentials.
+// A client connects to a "target": an address, a cluster's name, a scheduler file or a cluster object.
+// `findContact` resolves a target to the scheduler's address and credentials. The first part of the file defines
+// the options of `Client.connect`, and the interfaces through which a client uses a cluster object
+// (`ClusterHandle`) and a map controls its batch jobs (`BatchJobs`).
 
 import { hostname } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
@@ -62,7 +65,7 @@ export interface BatchJobs {
   readonly failedStart: Promise<string>;
   /** Starts scaling to one job per remaining task; by default between 1 and the initial number of jobs. */
   releaseIdle(bounds?: { readonly minimum?: number; readonly maximum?: number }): void;
-  /** Keeps idle jobs for so long, since further maps will follow, and allows as many as this map would submit. */
+  /** Keeps idle jobs for `idleMs`, since further maps will follow. Allows as many jobs as `request` would submit. */
   keepIdle(request: ProvideOptions, idleMs: number): void;
   /**
    * Records that a call on this worker was killed for memory. The batch system may report that only when

@@ -1,5 +1,5 @@
-// Waits for the results of future records, and decodes results and errors. Buffers are copied only if they
-// are shared.
+// Fetches the results of futures, and decodes them into JavaScript values or errors. `awaitRecordValue` waits for
+// one future's record, and `collect` for many. A result's buffers are copied only if they are shared.
 
 import { inflateSync } from "node:zlib";
 import {

@@ -1,5 +1,6 @@
-// A cluster on this machine: a scheduler in a thread of this process, and worker processes that
-// nannies in this process restart. Loads scheduler and worker code only when one is started.
+// `LocalCluster` is a cluster on this machine; start reading at `LocalCluster.start`. Its scheduler runs in a
+// thread of this process. Each worker is a child process, which a "nanny" in this process restarts after a crash.
+// The code of the scheduler and the workers is loaded only when a cluster is started.
 
 import type { ChildProcess } from "node:child_process";
 import { mkdirSync } from "node:fs";

@@ -1,4 +1,6 @@
-// A pool of reusable connections for RPC calls to many servers. Each connection carries one call at a time.
+// A pool of reusable connections for RPC calls to many servers. Each connection carries one call at a time. Start
+// at `RpcPool.call`. `PoolSlots` keeps the idle connections and limits the total, and `ConnectLimiter` limits how
+// many are being opened to one address at a time.
 
 import { encodeMessage, LimitError, type WireMap, type WireValue } from "@acme/protocol";
 import { Timer } from "@acme/runtime";

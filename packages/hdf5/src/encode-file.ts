@@ -1,5 +1,6 @@
-// Encodes a tree of groups, links and datasets as the bytes of an HDF5 file. publish-file.ts writes them to
-// disk.
+// `encodeFile` encodes a tree of groups, links and datasets as the bytes of an HDF5 file, which publish-file.ts
+// writes to disk. `FileDraft` encodes groups before the whole tree is known. `Stencil` quickly produces many files
+// that differ only in their numbers.
 import { ByteWriter, UNDEFINED } from "./bytes.js";
 import { encodeDenseLinks } from "./dense-links.js";
 import { DimensionScales } from "./dimension-scales.js";

@@ -1,5 +1,6 @@
-// Encodes groups that differ only in their values. A template is encoded once, and each group is a copy
-// with relocated addresses and its own values.
+// A file may have many groups that differ only in their values. To save time, their common template is encoded only
+// once. `encodeFilledGroup` copies its bytes for each group, adjusts the addresses in them, and fills in the
+// values.
 
 import { getOrInsert } from "@acme/runtime/values";
 import { ByteWriter } from "./bytes.js";

@@ -1,5 +1,7 @@
-// Reads the metadata of an HDF5 file: the names, shapes and locations of its datasets, and its simple
-// attributes. Only files written by this package are supported; other files yield undefined.
+// Reads the metadata of an HDF5 file: the names, shapes and locations of its datasets, and its simple attributes.
+// Only files written by this package are supported; other files yield undefined. Start at `inspectFile`, which
+// describes the root group. `indexGroups` does so for the groups below it, `readTexts` reads variable-length
+// strings, and `isCompleteFile` detects a truncated file.
 
 import { type FileHandle, open } from "node:fs/promises";
 import { isGone, statOpened, systemErrorCode } from "@acme/runtime/files";

@@ -1,5 +1,6 @@
-// Writes lists of byte blocks to open files without copying, handling short writes. Also provides the
-// blocking and asynchronous file operations used for publishing.
+// The low-level file I/O of publish-file.ts. `writeParts` writes a list of byte blocks to an open file without
+// copying them, and continues after short writes. The second half of the file defines `FileCalls` (open, link,
+// rename and so on) in blocking and asynchronous variants.
 import {
   closeSync,
   fdatasync,

@@ -1,5 +1,6 @@
-// What a job-queue cluster is constructed from, whether it was started or attached to. A
-// detached run is a map that continues without the user's process, driven by a coordinator process.
+// Defines `ClusterSetup`, the parts from which a job-queue cluster is constructed: its driver, job script,
+// scheduler, directory and so on. Starting a cluster and attaching to one both produce it. `DetachedSetup` adds the
+// parts for a detached run, a map that a coordinator process continues without the user's process.
 import type { RunProcess } from "@acme/client";
 import type { Security } from "@acme/comm";
 import type { JobQueueOptions } from "./cluster-options.js";

@@ -1,5 +1,6 @@
-// The interface between a map and the job-queue cluster that it started. It releases idle jobs, and reports
-// whether a lost worker's job was killed for exceeding its memory or time limit.
+// A map may start its own cluster of batch jobs, and controls it through `MapBatchJobs`. That class releases idle
+// jobs or keeps them for the next map, and reports the jobs' times and a failure to start. When a worker is lost,
+// `endOf` finds out whether its job was killed for exceeding its memory or time limit.
 import type { BatchJobs, JobEnd, ProvideOptions } from "@acme/client";
 import { type Deferred, deferred } from "@acme/runtime";
 import type { AdaptOptions } from "./cluster-options.js";

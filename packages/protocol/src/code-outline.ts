@@ -1,5 +1,7 @@
-// The outline of a Python or JavaScript module: its top-level parts without comments and layout, and what each
-// refers to. `outline.py` and `outlineModule` make them, and `hasSameMeaning` compares them.
+// An edit of the user's code should outdate stored results only if it can change them. To decide that, each Python
+// or JavaScript module is reduced to an "outline": its top-level parts without comments and layout, and what each
+// refers to. This file has the types. `outline.py` and `outlineModule` make outlines, and `hasSameMeaning` compares
+// them.
 
 /** What else than its behaviour code may learn of a function or module. */
 export type CodeAspect = "types" | "docs" | "text";

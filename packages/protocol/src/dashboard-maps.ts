@@ -1,4 +1,6 @@
-// What a map reports to the dashboard: its progress, its failures, and the calls behind its tasks.
+// The types of what a map reports to the dashboard: its progress (`MapStatus`), its failures, and the calls behind
+// its tasks. Also has the functions that format error messages, and `errorKind`, by which similar errors are
+// grouped.
 
 /** The progress of a `ParallelMap`. The client reports it, because one task may run many calls. */
 export interface MapStatus {

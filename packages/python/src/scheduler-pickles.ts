@@ -1,5 +1,7 @@
-// The functions that read and write pickles for the scheduler. They are passed in as one object, so that
-// the scheduler has no pickle code of its own.
+// Python clients send the scheduler some requests as pickles. This file recognizes the known ones without running
+// Python: Dask's progress bars, its plugins that install or upload, and its query of `monitor.count`.
+// `schedulerPickles` bundles these readers with the functions that pickle exceptions. The scheduler is given that
+// object, so it has no pickle code of its own.
 import {
   isAcmeError,
   type ProgressRequest,

@@ -1,4 +1,8 @@
-"""Makes one call of a joblib ``Parallel`` from a row of the map of ``acme_js.joblib``."""
+"""Runs one call of a joblib ``Parallel`` on a worker.
+
+``acme_js.joblib`` turns the calls of a ``Parallel`` into a map over a table, with one row for each.
+``JoblibCall`` is that map's function: it rebuilds the original call from a row, and makes it.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +23,7 @@ OUT_OF_MEMORY, VALUE = "(out of memory)", "(value)"
 
 
 class Absent:
-    """Stands for an argument that other calls have, and this one has not."""
+    """A placeholder for an argument that other calls have but this call lacks."""
 
 
 class JoblibCall:

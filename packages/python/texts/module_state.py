@@ -1,8 +1,9 @@
-"""Puts what a program has stored in its modules into those that this process imports.
+"""Repeats on a worker the changes that the user's program has made to its imported modules.
 
-The pickles of a map call these functions by name. A place is a module's name and the steps from
-there, each an attribute, an item, a variable of a closure, the value of a ``ContextVar``, or the
-result of a cached function without parameters.
+After ``config.RATE = 2``, for example, a fresh import would lack that value. So a map's pickles
+call ``assign``, ``refill``, ``remove`` and ``link`` by name. Each takes a module's name and the
+steps from there to the value. A step is an attribute, an item, a variable of a closure, the value
+of a ``ContextVar``, or the result of a cached function without parameters.
 """
 
 from __future__ import annotations

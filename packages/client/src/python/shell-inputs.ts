@@ -1,5 +1,6 @@
-// Passes the named inputs of `acme map` to a Python function. Adds the markers that `keywords.py` reads,
-// and checks before any worker starts that the function accepts those names.
+// `acme map` can give a Python function named inputs. `calledFromShell` marks the function, so that `keywords.py`
+// knows how to pass them. Before any worker starts, `shellInputsQuery` builds the question whether the function
+// accepts those names, and `checkShellInputs` reports Python's answer.
 
 import { pythonProcessLimits } from "@acme/calls";
 import { standardError } from "@acme/runtime";

@@ -1,5 +1,7 @@
-// Keeps a record for each future, with its latest status and the callers waiting for it. Futures with the
-// same key have separate records, so that one can be cancelled without the others. Cancellation is final.
+// Each future has a `FutureRecord`, with its latest status and the callers waiting for it. Futures with the same
+// key have separate records, so that one can be cancelled without the others. Cancellation is final.
+// `FutureRecords` holds a client's records, and counts the memory that they retain to trigger garbage collection.
+// `KeepAlive` keeps the process running while a result is awaited.
 import { getHeapStatistics } from "node:v8";
 import type { Serialized, TaskKey } from "@acme/protocol";
 import {

@@ -1,5 +1,6 @@
-// Shows a result as the mean of each setting's repetitions: the best and worst setting, and a chart with
-// confidence intervals. The means were computed over all calls when the report was written.
+// A map may repeat each combination of inputs (a "setting") several times. The component `Means` shows a result's
+// mean for each setting: the lowest and highest, and a chart with confidence intervals. `meansChart` chooses
+// between curves, a heat map and a ranking. The means were computed over all calls when the report was written.
 import type { Mean, Repetitions } from "@acme/protocol/dashboard";
 import { shortenMiddle } from "@acme/runtime/text";
 import * as Plot from "@observablehq/plot";

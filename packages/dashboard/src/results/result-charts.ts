@@ -1,4 +1,5 @@
-// Builds the Observable Plot options for plotting a result against one input, or over a grid of two.
+// Builds the charts of a results report, as options for Observable Plot. `pointsChart` plots a result against one
+// input, and `heatMap` over a grid of two. The helpers for axes, colours and grids also serve other charts.
 
 import { inputText, shortenMiddle } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";

@@ -1,4 +1,5 @@
-// Prepares the candidates of a search for its chart and its table.
+// A parameter search of scikit-learn scores several "candidates", each a combination of parameters.
+// `describeCandidates` computes their labels, score texts and error bars for the report's chart and table.
 import type { Candidate, Cell, Search } from "@acme/protocol/dashboard";
 import { count } from "../shell/formats.js";
 import { cellText } from "./run.js";

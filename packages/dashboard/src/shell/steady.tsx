@@ -1,5 +1,6 @@
-// Keeps the page from jumping while one watches. Much of what it shows is true only on and off: between two
-// calls, no thread is busy and nothing has run for long.
+// Live values come and go: between two calls, no thread is busy and nothing has run for long. Two helpers keep the
+// page from jumping as a result. `Steady` is a box that does not shrink with its content, and `useHeld` keeps an
+// item in a list for a while after it has disappeared.
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 

@@ -1,7 +1,8 @@
-// Jobs that are near their time limit. The limit is the one that the queue reports now, and only the batch
-// system enforces it: workers stop taking tasks that could not finish, and running tasks go on until the job ends.
-// A replacement is submitted shortly before the limit, so that it can take over the workers' values. A map has
-// no such values, so its replacement is submitted when the last call of the job has ended.
+// `replaceExpiring` retires the workers of jobs that are near their time limit, and marks those jobs for
+// replacement. It uses the limit that the queue reports now, and only the batch system enforces it: workers stop
+// taking tasks that could not finish, but running tasks go on until the job ends. A replacement is submitted
+// shortly before the limit, so that it can take over the workers' values. The workers of a map hold no such values,
+// so their replacement is submitted when the job's last call has ended.
 
 import { hasJobForEachTask } from "./detached.js";
 import { drain } from "./job-ends.js";

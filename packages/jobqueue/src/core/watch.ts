@@ -1,6 +1,7 @@
-// Moves each job through its phases, based on reports from the batch system and the scheduler. Also
-// enforces the deadlines for workers to connect, reconnect and retire, and for cancelled jobs to leave the
-// queue. A slot is our record of one job; see state.ts.
+// Moves each job through its phases, such as `queued`, `starting` and `up`. `applyStatus` applies what the batch
+// system reports, and `updateWorkers` what the scheduler reports. `watchSlots` enforces the deadlines for workers
+// to connect, reconnect and retire, and for cancelled jobs to leave the queue. A slot is our record of one job; see
+// state.ts.
 import { assertNever } from "@acme/protocol";
 import type { BatchOutcome, JobStatus } from "../drivers/driver.js";
 import { cancelImpossibleJob } from "./adapt.js";

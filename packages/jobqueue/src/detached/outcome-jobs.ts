@@ -1,11 +1,12 @@
-// Looks after the outcome jobs of a detached run. Such a job ends with the outcome of a submission, so that
-// other jobs can depend on it. It is not one of the run's jobs: it neither works nor keeps the run alive.
+// A detached run uses many batch jobs, but a user's next job needs a single id to depend on. So a submission can
+// have an "outcome job", which waits for the run's jobs and then ends with the submission's outcome. It makes no
+// calls, and does not keep the run alive. `OutcomeJobs` keeps these jobs up to date:
 //
-// - An outcome job waits for every job of the run that is in the queue. If an update of that is lost, it
+// - An outcome job depends on every job of the run that is in the queue. If an update of that list is lost, the job
 //   starts too early, and repairs its dependency itself.
-// - SLURM holds a requeued job back for two minutes. That delay is dropped once the job waits for others.
+// - SLURM holds a requeued job back for two minutes. That delay is removed once the job waits for others.
 // - If the user cancels the run's own outcome job, that is recorded, and the run is cancelled.
-// - These use the answers to polls that are made anyway. A failed poll shows nothing.
+// - All this uses the answers to polls that are made anyway. Nothing is concluded from a failed poll.
 import type { KeptCluster } from "@acme/client";
 import type { BatchDriver, JobRef, JobStatus } from "../drivers/driver.js";
 import type { CommandRunner } from "../shell/commands.js";

@@ -1,4 +1,5 @@
-// Lets a runner's processes find the scheduler through its contact file. The file identifies its run, so
+// The processes of a `SLURMRunner` start at the same time, so the others must wait for the scheduler.
+// `awaitScheduler` polls for the contact file with its address. That file names the job and its restart count, so
 // one left by an earlier run of the same job is ignored.
 
 import { setTimeout as sleep } from "node:timers/promises";

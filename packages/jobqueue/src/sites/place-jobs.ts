@@ -1,6 +1,7 @@
-// Decides which partition sizes a setup's jobs, and whether their script names it. Submit plugins and
-// reservations choose a partition only for jobs that name none, and some sites refuse those that do. So
-// acme names one by itself only if the jobs could not run otherwise.
+// `placeJobs` finds the SLURM partition in which the worker jobs will run, since its limits determine their size.
+// It also decides whether the job script names that partition. Submit plugins and reservations choose a partition
+// only for jobs that name none, and some sites refuse jobs that name one. So unless the user has chosen a
+// partition, acme names one only if the jobs could not run otherwise.
 import { lastValue } from "../drivers/sbatch-options.js";
 import { choosePartition } from "./choose-partition.js";
 import { parseMemory } from "./memory-request.js";
@@ -80,6 +81,6 @@ export async function placeJobs(
   return { partition: userPartition ?? fallback(), isGuess: userPartition === undefined, answer };
 }
 
-/** A site that refuses the job for another reason may still choose partitions. Without an answer, few do. */
+/** Whether the test job may have failed for naming no partition. A timeout counts, since few sites choose one. */
 const mayLackPartition = ({ failure }: TestAnswer): boolean =>
   failure !== undefined && (failure.timedOut || /partition|queue/i.test(failure.stderr));

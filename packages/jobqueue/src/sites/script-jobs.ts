@@ -1,6 +1,6 @@
-// Sizes the SLURM jobs for a batch script. The script's own directives request CPUs, tasks and GPUs. This
-// adds memory for acme's processes, and time for further calls, but only as far as the site's limits allow,
-// and only if SLURM still accepts the job for the same partition.
+// When a map runs a user's batch script, the script's own directives request CPUs, tasks and GPUs. `fitScriptJobs`
+// adds memory for acme's processes, and time so that one job can make further calls. It adds them only as far as
+// the site's limits allow, and only if SLURM still accepts the job for the same partition.
 import { isDeepStrictEqual } from "node:util";
 import { mapLimits, type ProvideOptions } from "@acme/client";
 import { formatWalltime, pluralize } from "@acme/runtime/text";

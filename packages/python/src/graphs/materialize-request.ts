@@ -1,5 +1,6 @@
-// Builds the requests that ask Python to materialize a pickled Dask graph: frames for the helper
-// process, or a `run` request for a Dask worker.
+// A Python client sends its Dask graph as a pickle, which only Python can expand into tasks ("materialize"). This
+// file builds the requests for that: `materializeRequest` for the scheduler's helper process, and `requestToWorker`
+// for a Dask worker. `thinGraph` moves long strings and bytes out of the pickle, so that they need not be sent.
 import { encodeMessage, Pickled, Serialized, smallFrameBytes, type WireKey } from "@acme/protocol";
 import { type PickleNode, PyBuffer, PyObject } from "../pickle/nodes.js";
 import { writePickle } from "../pickle/write-pickle.js";

@@ -1,5 +1,6 @@
-// Parses the answers of materialize.py into a materialized Dask graph. The graph has columns
-// with an entry per task, and slabs: blocks of run specs, which stay pickled.
+// materialize.py expands a pickled Dask graph into tasks, and returns them in one or more answers.
+// `MaterializedReader` validates these answers and assembles the graph. The graph has columns with an entry per
+// task, and "slabs": blocks of run specs (the tasks' functions and arguments), which stay pickled.
 import {
   decodeMessage,
   isAcmeError,

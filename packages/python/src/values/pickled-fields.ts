@@ -1,4 +1,6 @@
-// Reads the fields that `fields.py` puts at the start of a result's pickle.
+// The pickle of a Python record, such as a dataclass, cannot be read without its class. So `fields.py` puts the
+// named fields, and notes on how the table shows them, in extra blocks at the start of a result's pickle.
+// `readPickledFields` and `readPickledNotes` read those blocks. `pythonFields` also fills in the non-scalar fields.
 import { isPlainObject } from "@acme/runtime/values";
 import { type PickleNode, PyObject, PyTuple } from "../pickle/nodes.js";
 import { opcodes } from "../pickle/opcodes.js";

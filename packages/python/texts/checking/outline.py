@@ -1,4 +1,9 @@
-"""Reduces modules to the parts that ``code-outline.ts`` describes, without running them."""
+"""Reduces a module's source to an outline, without running it.
+
+An outline has a hash of each top-level statement, and the names that the statement refers to; see
+``code-outline.ts``. Comparing outlines shows whether an edit can change stored results. ``serve``
+answers a request, and ``outline`` handles one module.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +39,7 @@ LOADERS = {"import_module", "__import__", "module_from_spec", "getmodule", "reso
 NAMESPACES = {"__globals__", "f_globals", "run_module", "run_path", "__all__"}
 LISTERS = {"dir", "vars", "getmembers", "__dict__"}
 GETTERS = {"getattr", "hasattr"}
-#: A text names what it is, as ``"models:fit"`` does, and what it calls, as a formula does.
+#: A string can refer to code: as a whole, like ``"models:fit"``, or by the calls in a formula.
 _REFERENCE = re.compile(r"[\w.:]+")
 _CALLED = re.compile(r"\w+(?=\s*\()|(?<=@)\w+")
 
@@ -315,7 +320,7 @@ class _References(ast.NodeVisitor):
         self.generic_visit(node)
 
     def visit_Assign(self, node: ast.Assign) -> None:
-        # Copying a docstring, as a decorator does, is no reading.
+        # Copying a docstring, as a decorator does, does not count as reading it.
         reads = set(self._reads)
         self.generic_visit(node)
         if all(_last_name(one) in ("__doc__", "__annotations__") for one in node.targets):

@@ -1,7 +1,8 @@
-"""Imports the user's modules from the texts that a map has stored, whatever their files hold now.
+"""Imports the user's modules from the source that a map has stored, even if the files changed.
 
-The modules keep their ``__file__``. Those that were not stored are compiled from their files,
-never taken from cached bytecode. ``pools.py`` installs the same texts in child processes.
+``prepare`` sets up ``sys.path`` and returns the import hook, ``StoredModules``. The modules keep
+their ``__file__``. User modules that were not stored are compiled from their files, never taken
+from cached bytecode. ``pools.py`` installs the same source in child processes.
 """
 
 from __future__ import annotations

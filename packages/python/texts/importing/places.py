@@ -1,6 +1,7 @@
-"""Tells the user's code from that of the standard library, of installed packages and of acme.
+"""Decides whether a file or stack frame is the user's code; see ``Places``.
 
-Which files are the user's data is decided by the worker; see ``user-files.ts``.
+The standard library, installed packages and acme itself are not. Which files are the user's data is
+decided by the worker; see ``user-files.ts``.
 """
 
 from __future__ import annotations

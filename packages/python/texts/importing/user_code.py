@@ -1,8 +1,9 @@
-"""Keeps the process that materializes graphs from running other code than the workers do.
+"""Detects edits of the user's modules, for the helper process that expands Dask graphs into tasks.
 
-A worker imports a file once, at some time after its start. If the file has changed since, only
-the worker knows which version it has. Installed packages are not watched, since there are
-thousands of their files, and the process is replaced together with the workers anyway.
+The helper must use the same code as the workers. A worker imports a file once, at some time after
+its start, so if the file has changed since, only the worker knows which version it has. The import
+hook ``UserCode`` refuses such a file. Installed packages are not watched: they have thousands of
+files, and the helper is replaced together with the workers anyway.
 """
 
 from __future__ import annotations

@@ -1,13 +1,13 @@
-"""Finds the kernel's variables that a failed call has probably looked up by their names.
+"""Guesses which of the notebook's variables a failed call lacked, for its error message.
 
-SQL queries, formulas and equations name variables in texts, so a call does not get these. A kernel
-also has variables such as ``data`` or ``x`` that occur in any message, so a name alone is no
-evidence. In this order, it counts if:
+A call gets only the variables that its code names, not those named inside a string such as an SQL
+query, a formula or an equation. Names such as ``data`` or ``x`` occur in any message, so a name
+alone is no evidence. ``names_involved`` looks for this evidence, in this order:
 
-1. Python says that it is undefined.
-2. An error's message has it, and so does an expression among the texts of the code.
-3. A message says that it was not found.
-4. An expression has it that was passed to the function which failed.
+1. Python says that the name is undefined.
+2. The name is in an error's message, and also in a string of the code that is an expression.
+3. A message says that the name was not found.
+4. The name is in an expression that was passed to the function which failed.
 """
 
 from __future__ import annotations

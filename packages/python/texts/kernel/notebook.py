@@ -1,4 +1,9 @@
-"""Calls a function pickled by ``acme_js``, in an environment like that of its kernel."""
+"""Runs a function on a worker that ``acme_js`` has pickled in the user's Python (the "kernel").
+
+``Function.find`` loads it and applies the kernel's library settings, and ``Function.call`` makes
+one call. If a call fails, ``Function.advice`` explains what the worker may lack that the kernel
+has.
+"""
 
 from __future__ import annotations
 

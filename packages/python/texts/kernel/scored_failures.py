@@ -1,4 +1,8 @@
-"""Notices when scikit-learn scores a lack of memory as a failed fit, in place of raising it."""
+"""Detects that a fit or a scorer of scikit-learn has run out of memory.
+
+scikit-learn catches such an error and records a failed fit, so the call seems to succeed.
+``ScoredFailures`` inspects the tracebacks that scikit-learn formats when it does so.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +26,7 @@ def tells_of_memory(text: str) -> bool:
 
 
 class ScoredFailures:
-    """Watches a block. Its result would not do: a nested search or a scorer leaves only a NaN."""
+    """Watches a ``with`` block, since a nested search or a scorer leaves only a NaN as a trace."""
 
     def __init__(self) -> None:
         self.has_lacked_memory = False

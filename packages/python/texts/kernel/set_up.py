@@ -1,4 +1,7 @@
-"""Repeats the statements with which the program has set up libraries; see ``_set_up.py``."""
+"""Repeats on a worker the statements with which the user's program has configured libraries.
+
+An example is ``gin.parse_config_file(path)``. ``_set_up.py`` in ``acme_js`` finds the statements.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
-"""The global settings of libraries that calls get from the kernel.
+"""Copies the global settings of libraries, such as NumPy's error handling, to workers.
 
-The kernel reads those that differ from a library's defaults. A worker applies them when it imports
-that library.
+The user's Python process (the "kernel") reads the settings that differ from a library's defaults. A
+worker applies them when it imports that library. Start at the table ``LIBRARIES`` at the end, which
+pairs the functions that read and apply each library's settings.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Finds the files whose content a call gets from a cached function, without opening them."""
+"""Tracks the files that cached functions (``functools.lru_cache``) have read.
+
+A later call that hits the cache depends on those files, although it never opens them. ``Caches``
+reports each cache's files and hits.
+"""
 
 from __future__ import annotations
 

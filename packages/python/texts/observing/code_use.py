@@ -1,7 +1,9 @@
-"""Records which of the user's top-level functions run, and whose hints, docs or text are read.
+"""Records which of the user's top-level functions run, and whose hints, docs or source are read.
 
-Each use is a ``CodeUse`` of ``code-outline.ts``. The functions stay as they are: a probe in their
-bytecode would slow tight loops, and Numba would have to compile it.
+Edits of unused code then need not outdate results. ``CodeUses`` reports each use as a ``CodeUse``
+of ``code-outline.ts``. It detects runs with ``_Monitor`` from Python 3.12 on, and with
+``_Counters`` before. Neither changes the functions: a probe in their bytecode would slow tight
+loops, and Numba would have to compile it.
 """
 
 from __future__ import annotations

@@ -1,8 +1,9 @@
-"""Records which environment variables the user's own code reads.
+"""Records which environment variables the user's code reads, since results may depend on them.
 
-Libraries read hundreds that do not affect results, so only those count that read the user's
-settings. Copying the environment is no read either, or every call that starts a program would
-depend on all variables.
+``VariableReads`` hooks ``os.environ``. Libraries read hundreds of variables that do not affect
+results, so their reads are ignored, except in libraries that load the user's settings. Copying the
+environment does not count as a read either, or every call that starts a program would depend on all
+variables.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ _assign = type(os.environ).__setitem__
 
 
 def unnoted(name: str) -> str:
-    """Returns a variable's value without passing the hooks."""
+    """Returns a variable's value without recording the read."""
     return _data.get(name.encode(), b"").decode(errors="replace")
 
 

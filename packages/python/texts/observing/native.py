@@ -1,6 +1,7 @@
-"""Takes the records of the preloaded library (``observe.c``) from their file after each call.
+"""Collects the file accesses that ``observe.c``, a C library preloaded into this process, records.
 
-The worker interprets them, but cannot take them itself, because this process may have begun the
+The library appends its records to a file, and ``Library.take`` reads the new ones after each call.
+The worker interprets them, but cannot read the file itself, because this process may have begun the
 next call of a batch by then.
 """
 

@@ -1,4 +1,9 @@
-"""Inspects a notebook's functions and classes, for pickling and fingerprinting them."""
+"""Helpers that inspect a notebook's functions and classes, for pickling and fingerprinting them.
+
+``is_imported`` decides whether a definition is pickled by its name. For those that are not,
+``globals_of``, ``closure_of`` and ``members_of`` list what must be pickled with them.
+``reduce_machinery`` handles objects of the standard library that pickle rejects.
+"""
 
 from __future__ import annotations
 

@@ -1,8 +1,9 @@
-"""Finds the random generators that a call draws from, although it has no stream of its own.
+"""Detects calls that draw the same random numbers, from a generator that all of them start with.
 
-It reports a digest of the state that such a generator had before the call, unless the call has
-seeded it. The map compares the digests of all calls: equal ones mean equal numbers. No generator's
-stream is changed, and no seeding function is wrapped, because Numba recognizes those by identity.
+``Draws`` watches the generators for which ``streams.py`` gives a call no stream of its own. If a
+call draws from one without seeding it, a digest of its state before the call is reported. The map
+compares the digests of all calls: equal ones mean equal numbers. No generator's stream is changed,
+and no seeding function is wrapped, because Numba recognizes those by identity.
 """
 
 from __future__ import annotations

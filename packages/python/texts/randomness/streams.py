@@ -1,7 +1,8 @@
-"""Gives each call its own stream from the generators of the user's modules, and from the global
-generators that an import has seeded. Otherwise every process would draw the same numbers.
+"""Gives each call its own stream of random numbers; see ``Streams``.
 
-``archive.py`` does the same for the generators that come from a notebook.
+Every process imports the user's modules anew, so all would draw the same numbers from a generator
+that an import creates, or from a global one that it seeds. Before each call, these generators are
+therefore set to a state of that call. ``archive.py`` does the same for a notebook's generators.
 """
 
 from __future__ import annotations

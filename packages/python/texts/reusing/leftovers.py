@@ -1,4 +1,8 @@
-"""Finds what a map has left in its process that must end with that map, for ``reuse.py``."""
+"""Finds what a finished map has left behind that prevents reusing its process (``reuse.py``).
+
+``Leftovers`` looks for exit handlers, running threads and child processes, and files that are
+locked or open for writing.
+"""
 
 from __future__ import annotations
 

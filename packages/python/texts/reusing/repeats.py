@@ -1,8 +1,9 @@
-"""Checks that code which is meant to run once in a process changes no library when it runs again.
+"""Checks that running the user's imports and set-up a second time leaves libraries unchanged.
 
 A reused process imports the user's modules and runs the set-up for each map. After
 ``library.SCALE *= 2``, or a wrapper around a library's function, calls would then give other values
-than in a new process. So the first repetition is compared with the state before it.
+than in a new process. So ``Repeats`` compares the libraries' state before and after the first
+repetition. If it differs, ``UnrepeatableError`` makes the worker start a new process.
 """
 
 from __future__ import annotations

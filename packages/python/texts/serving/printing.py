@@ -1,8 +1,8 @@
-"""Buffers what a call prints in a rush, once its log is full.
+"""Speeds up calls that print a lot, by buffering their output once their log is full.
 
-The process is unbuffered, so that a log survives a crash. That costs two system calls for each
-``print``, and wakes the worker. Of what no longer fits into the log, only the end is of use, for
-the message of a failure.
+The process is normally unbuffered, so that a log survives a crash. That costs two system calls for
+each ``print``, and wakes the worker. Once the log is full, only the end of the output is still of
+use, for the message of a failure. ``Printing`` then buffers bursts of output for a short time.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-// Writes the container `<f>.h5`, the file through which users read a run's results. It links to the
-// per-call files while the run is in progress. At the end it holds copies, unless the results should not be
-// stored twice.
+// Writes the container `<f>.h5`, the file through which users read a run's results. While the run is in progress,
+// it links to the per-call files (`beginContainer`, `linkResults`). `endContainer` replaces the links with copies,
+// unless the results should not be stored twice. `containerTree` lays out the contents: the results, the inputs,
+// each call's seeds and resource usage, and the attributes.
 
 import {
   type Attributes,

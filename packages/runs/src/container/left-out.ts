@@ -1,4 +1,6 @@
-// Says which values a container lacks, for which calls, and which files have them.
+// Some fields of results are left out of the container (a run's combined HDF5 file), and stay in the per-call
+// files. This file tells readers where to find them: `leftOutGroup` as a table in the container, `leftOutText` as a
+// message.
 import { dataset, type GroupNode, group } from "@acme/hdf5";
 import { type CallList, taskIdAt } from "../core/match-calls.js";
 import { firstOf } from "../core/plan-text.js";

@@ -1,8 +1,9 @@
-// Decides whether two versions of the user's modules can give different results.
+// After the user edits a module, stored results stay valid if the edit cannot affect them. `hasSameMeaning` decides
+// that by comparing only the code that "counts" in the two versions.
 //
-// A part of a module counts unless it only defines a name that no call has used and that nothing which counts
-// names. Likewise a module counts unless no call has loaded it and nothing names it. Names are compared without
-// regard to their scope, which can only make more code count.
+// A top-level part of a module is ignored if it only defines a name, no call has used that name, and no code that
+// counts refers to it. A module is ignored if no call has loaded it and nothing refers to it. Everything else
+// counts. Names are compared without regard to their scope, which can only make more code count.
 //
 // Example: `fit` ran and names `helper`, which Numba has compiled. Both count, with all other statements of their
 // module. `plot` is left out, so it may be added, edited or deleted, until `fit` names it or a call runs it.

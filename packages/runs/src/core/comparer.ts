@@ -1,5 +1,6 @@
-// Compares lists of dependencies with today's state. An entry has not changed if that state is the one that the
-// call saw, or one that the user has accepted for it. Lists that calls share are compared once.
+// `Comparer` finds the entries of a call's dependency list that have changed. An entry is unchanged if today's
+// state is the one that the call saw, or one that the user has accepted for it. difference.ts compares a single
+// entry. A list that several calls share is compared only once.
 import { getOrInsert } from "@acme/runtime/values";
 import { type Acceptance, type Dependency, type FileGroup, keyOf } from "./dependency.js";
 import { type Difference, difference, type Recorder, type Surroundings } from "./difference.js";
@@ -13,11 +14,11 @@ export type Accepted = Acceptance & {
 export interface Holder {
   readonly id: number;
   readonly revision: number;
-  /** From and until which revision another result had its place. What was accepted then was not for this one. */
+  /** The revisions during which another result replaced this one. Changes accepted then do not apply to it. */
   readonly setAside?: readonly [from: number, until: number] | undefined;
 }
 
-/** Whose entries are compared. */
+/** The attempt whose dependencies are compared, and the changes that the user has accepted for it. */
 export interface Viewpoint {
   readonly recorder: Recorder;
   readonly accepted: readonly Accepted[];

@@ -1,5 +1,6 @@
-// Compares one dependency with today's state. What the run has written itself is no difference, as long as it
-// is in the state that the run left.
+// A dependency is something that a call used, such as a file, a folder listing or a variable, with the state that
+// it saw. `difference` compares one dependency with today's state. A file that the run has written itself does not
+// count as changed, as long as it is still as the run left it.
 import {
   type Dependency,
   type FileDependency,

@@ -1,5 +1,5 @@
-// Tells from a file's name what type it has, and whether it is something that people write beside a study
-// without meaning it as input: a log, a note, a document or a figure.
+// Splits paths, and classifies files by their names alone. `typeOf` returns a file's type. `isIncidental`
+// recognizes logs, notes, documents and figures, which people keep beside their data without meaning them as input.
 
 export const nameOf = (path: string): string =>
   path.slice(path.lastIndexOf("/", path.length - 2) + 1);

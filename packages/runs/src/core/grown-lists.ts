@@ -1,6 +1,7 @@
-// Recognizes a list or glob of an array script that has only gained items at its end. Each earlier index then
-// most likely stands for the same item. That is a doubt and no certainty, since a script may also count the
-// items, or use them all, which cannot be observed.
+// An array script often picks its item by index from a list: the lines of a file, or the files of a folder or glob.
+// If that list has only gained items at its end, each earlier index most likely still stands for the same item.
+// `GrownLists` detects this case, and marks the earlier results as doubtful instead of outdated. They are not
+// certainly valid, since a script may also count the items or use them all, which cannot be observed.
 import { getOrInsert } from "@acme/runtime/values";
 import type { CallFacts, Change, RunFacts } from "./changes.js";
 import { type Dependency, isFileDependency, isNamesDependency, isRead } from "./dependency.js";
@@ -11,7 +12,7 @@ import type { ArrayFacts } from "./plan-types.js";
 
 const grownPhrase = "has only grown";
 
-/** Whether the reason of a doubt is such a list. */
+/** Whether a result is doubtful because a list has grown. */
 export const isGrownReason = (reason: string): boolean => reason.includes(grownPhrase);
 
 /** The paths in a listing or glob. Undefined for any other entry, and for `needs`. */

@@ -1,4 +1,5 @@
-// Finds a version of a result that is current again, because an edit has been undone.
+// When the user undoes an edit, a result from before that edit may be valid again. `isRestorable` checks that for
+// one stored version of a result: its dependencies must be unchanged, and its output files intact.
 import { isLog } from "./file-names.js";
 import type { FileStamp } from "./file-versions.js";
 import type { Attempt } from "./observations.js";
@@ -18,7 +19,7 @@ export const subjectOf = (id: number, result: ResultInfo): Subject => ({
   setAside: result.origin && [result.origin[1], result.revision],
 });
 
-/** A result that is to be restored where it is. Nothing has had its place, so all that was accepted still holds. */
+/** Describes a result that is restored in place. No other result replaced it, so all accepted changes still apply. */
 export const inPlace = (result: ResultInfo, nextRevision: number): ResultInfo => ({
   revision: result.revision,
   origin: result.origin ?? [result.revision, nextRevision],

@@ -1,5 +1,6 @@
-// Answers questions about the files that a run's calls have written: who shares them, and which attempts an
-// attempt builds on because it has used what they made.
+// Calls may write files, which later calls read. `RunOutputs` answers questions about these files, for deciding
+// which results are outdated: whether several calls write a file (`isShared`), which attempts made it (`makersOf`),
+// and which earlier attempts an attempt depends on because it used their files (`sourcesOf`).
 import { getOrInsert } from "@acme/runtime/values";
 import { type Dependency, isRead } from "./dependency.js";
 import { folderOf, isLog, typeOf } from "./file-names.js";

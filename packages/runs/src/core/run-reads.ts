@@ -1,5 +1,6 @@
-// Names what a call has read of another run. The files of that run would not serve as dependencies: its records
-// change with every command, one pack or container holds many results, and `tidy` moves them.
+// A call can read part of another run, such as one result or the table, and then depends on that part. This file
+// builds, parses and describes the names of such dependencies. The other run's files would not do as dependencies:
+// its records change with every command, one pack or container holds many results, and `tidy` moves them.
 import { folderOf, nameOf } from "./file-names.js";
 
 /**

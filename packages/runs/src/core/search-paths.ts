@@ -1,5 +1,6 @@
-// Finds out whether another value of a search path, such as PYTHONPATH, gives other code than the calls loaded.
-// The old files may all still be there, as after `module load` or with a second checkout.
+// A search path such as PYTHONPATH may have changed since the calls ran, as after `module load` or with a second
+// checkout. The files that they loaded may then be unchanged, although a new call would load others. `shadowFinder`
+// detects this: it looks for a loaded name that the new path finds in a different folder.
 import type { Evidence } from "./plan-types.js";
 
 /** Returns the name of something loaded that the second list of folders takes from elsewhere, if any. */

@@ -1,5 +1,6 @@
-// Uses snapshots of the files around a map for the calls that are not fully observed. A file that appears
-// while such calls run is their output. Any other change is one that they may have used.
+// For some calls, acme cannot observe all the files that they use. It then relies on a "snapshot": the sizes and
+// times of the files around the map. A file that appears while such calls run is taken as their output
+// (`closeSnapshot`). Any other file is one that they may have used, so it becomes a dependency (`nearbyEntries`).
 import type { FileDependency, Snapshot } from "./dependency.js";
 import { folderOf } from "./file-names.js";
 import { absentFile, type FileStamp, hasSameSizeAndTime, unknownFile } from "./file-versions.js";

@@ -1,4 +1,7 @@
-// Finds the outputs on which no call may build, because a fresh run would not make them as they are.
+// A call may reuse a file that an earlier call wrote, such as a cache or a checkpoint. That is wrong if the file is
+// "stale", meaning that a fresh run would not produce it as it is. `findStaleOutputs` lists these files: for
+// example, the dependencies of the call that made one have changed, that call was removed, or the file was
+// overwritten.
 import { getOrInsert } from "@acme/runtime/values";
 import { isAbsent } from "./file-versions.js";
 import type { Attempt } from "./observations.js";

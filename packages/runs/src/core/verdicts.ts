@@ -1,9 +1,11 @@
-// Collects all dependencies of a result, and finds those that have changed.
+// Decides whether a stored result is outdated or doubtful. Start at `Verdicts.of`, which collects all dependencies
+// of a result, and returns a `Finding` for the changes among them. changes.ts has the rules for a single change.
 //
 // A result depends on:
 // - what its call was seen to use, and what its process had kept from the import and from earlier calls;
 // - the files that its arguments, `needs` and its script name, unless it has read another version of them;
-// - the code, variables and software of its revision, and the snapshot if it was not fully observed;
+// - the code, variables and software of its revision;
+// - the snapshot of nearby files (snapshots.ts), if its call was not fully observed;
 // - all of this for each attempt whose output it has read, or has found and left as it was.
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import {

@@ -1,4 +1,6 @@
-// Writes what is known of a result's outputs into the attributes of its file, and reads it back.
+// A result's HDF5 file has attributes that describe the returned value: the names of its outputs, their Python
+// types, its form, and which outputs are in separate files. `outputAttributes` builds them, and `outputInfoIn`
+// reads them.
 import type { FileSummary } from "@acme/hdf5";
 import type { ResultForm } from "./result-form.js";
 import { isFileName, separateOutputs } from "./result-names.js";

@@ -1,4 +1,5 @@
-// Connects the readers of runs with whatever observes the call in which they are used.
+// A call that reads another run's results depends on them, so such reads must be recorded. The code that observes
+// calls registers a listener with `listenToReads`, and the readers of runs report to `activeReadListener`.
 
 export interface ReadListener {
   /** False outside calls, where the states need not be computed. */
