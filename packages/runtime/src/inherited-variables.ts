@@ -1,5 +1,6 @@
-// Tells workers which environment they were started from. They can then tell a variable that the program has
-// changed since from one that a prologue, the batch system or their node has set.
+// An environment variable may differ between the user's program and a worker for two reasons. Either the program
+// changed it after starting the worker, or a job prologue, the batch system or the node set it. To tell these apart,
+// each worker gets hashes of the environment from which it was started. This file writes and reads those hashes.
 import { hash } from "node:crypto";
 
 type Environment = Readonly<Record<string, string | undefined>>;

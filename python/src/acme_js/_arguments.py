@@ -1,4 +1,9 @@
-"""Distributes a map's arguments over its calls, by ACME's rules or by markers such as ``each``."""
+"""Distributes a map's arguments over its calls.
+
+By ACME's rules, each call gets one entry of every list, and other values whole. The markers
+``each``, ``shared`` and ``grid``, defined here, let the user choose instead. Start at ``Calls``,
+which applies both and holds the result as one ``Column`` per argument.
+"""
 
 from __future__ import annotations
 

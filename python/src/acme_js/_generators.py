@@ -1,8 +1,9 @@
-"""Finds the random generators that several calls of a map have, and takes a child of each.
+"""Keeps calls that share a random generator from all drawing the same numbers.
 
-A child is the generator's state at that moment, from which workers derive a stream for each call.
-The generator then draws one number. ``spawn`` would leave its state as it was, so a program that
-saves the state and goes on later would repeat its maps.
+``SharedGenerators`` finds such generators and records the current state of each, called its
+"child". Workers derive a stream for each call from it. The generator then draws one number, so that
+the next map differs. ``spawn`` would leave its state unchanged, so a program that saves the state
+and continues later would repeat its maps.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ WATCHED_MAX = 32
 
 
 class Children(NamedTuple):
-    """What a map has taken."""
+    """The states that a map has recorded from its shared generators."""
 
     #: The number of earlier maps of this process, which varies the generators of modules.
     map_number: int

@@ -1,4 +1,8 @@
-"""ACME's ``ParallelMap``, for functions and values of a notebook or script."""
+"""Defines ``ParallelMap``, the main class of the Python API, with the interface of ACME's.
+
+It pickles a function and its arguments from a notebook or script, and sends them to ``acme serve``,
+a Node process that runs the map. Start at ``compute``, and then read ``_submit``.
+"""
 
 from __future__ import annotations
 

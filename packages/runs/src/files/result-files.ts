@@ -1,5 +1,6 @@
-// Writes per-call result files on the worker, and describes existing ones from their content. Results that
-// finish close together are synced to disk as one batch.
+// Writes per-call result files on the worker. Start at `ResultFiles`: `put` encodes a result as HDF5, msgpack or a
+// pickle, and `flush` gives the files their final names. Results that finish close together are synced to disk as one
+// batch. `describeResult` reads the size, checksum and shapes of a file that already exists.
 
 import { createReadStream, existsSync } from "node:fs";
 import { hostname } from "node:os";

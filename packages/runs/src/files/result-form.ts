@@ -1,5 +1,6 @@
-// Notes what the datasets of a result do not tell about the value, such as that `["a"]` was a list, and
-// restores the value from both.
+// A result is stored as HDF5 datasets, which lose some of its structure: `["a"]` and `"a"` look the same. `formOf`
+// records what is lost, called the "form" of the result. `restoredOutput` rebuilds a value from its dataset and the
+// form.
 import { asArray, type NDArray } from "@acme/hdf5";
 import { onlyElement } from "./array-values.js";
 import {

@@ -1,5 +1,7 @@
-// Converts a function's return value to arrays by ACME's rules. A list of scalars becomes one array, and
-// any other list becomes one array per element. `resultShape` prescribes the shape of the first array.
+// Converts a function's return value to the arrays that are stored, by ACME's rules. Start at `storedOutputs`. A list
+// of scalars becomes one array, and any other list becomes one array per element. The option `resultShape` prescribes
+// the shape of the first array. This file also validates that option and its companions, and defines `tuple()` and the
+// markers that record a result's Python types.
 
 import {
   asArray,

@@ -1,4 +1,6 @@
-// Converts the calls' arguments to one column each, limited in size, for the container and other readers.
+// Converts the calls' arguments to columns of limited size, for the container (the run's HDF5 file) and other readers.
+// Start at `argumentColumns`, which builds a column per argument. Lazy inputs are not known in advance, so
+// `TakenArguments` records them as they are read. `inputsGroup` and `inputAttributes` convert columns to HDF5.
 
 import { isDeepStrictEqual } from "node:util";
 import {

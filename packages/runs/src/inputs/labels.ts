@@ -1,4 +1,5 @@
-// Reads the labels under which Python shows the arguments of its calls.
+// For a map from Python, tables and messages show each argument as a "label", a readable stand-in that arrives as JSON.
+// This file converts such a label to a JavaScript value.
 import { asFloat, isPlainObject } from "@acme/runtime/values";
 
 /**

@@ -1,4 +1,5 @@
-// What a run keeps of each version of its code, so that a later plan can tell whether an edit matters.
+// When a run is started again with edited code, acme must decide whether the edit outdates its results. `CodeRecord` is
+// what the run stores about each version of its code for that comparison. `JudgedEdits` caches the decisions.
 
 export interface CodeRecord {
   /** A hash of the function without the texts of its modules. */
@@ -7,7 +8,7 @@ export interface CodeRecord {
   readonly modules: readonly (readonly [path: string, sha256: string])[];
 }
 
-/** Whether edits were harmless, by a hash of all that this depends on. Only answers that are asked for stay. */
+/** Caches whether edits were harmless, by a hash of all that decides it. Unused answers are dropped. */
 export class JudgedEdits {
   readonly #stored: ReadonlyMap<string, boolean>;
   readonly #asked = new Map<string, boolean>();
@@ -16,7 +17,7 @@ export class JudgedEdits {
     this.#stored = new Map(entries);
   }
 
-  /** @param judge - gives undefined if it cannot tell today, which is not stored */
+  /** @param judge - returns undefined if it cannot decide now. The edit then counts as harmful, and is not cached. */
   answer(key: string, judge: () => boolean | undefined): boolean {
     const isHarmless = this.#asked.get(key) ?? this.#stored.get(key) ?? judge();
     if (isHarmless !== undefined) this.#asked.set(key, isHarmless);

@@ -1,6 +1,7 @@
-// Reads and writes `.acme/files.json`: what the owner of a run knows of its dependencies. That is the versions
-// of the files that calls name, the settings and snapshot of each revision, and what the user has accepted.
-// Which call names which file is derived from its arguments, not stored.
+// `FileRecord` reads and writes `.acme/files.json`, where the owner of a run records what the results depend on. It
+// holds the versions of the files that calls name, the versions of the code, the settings and file snapshot of each
+// revision, and the changes that the user has accepted. Which call names which file is not stored, but derived from the
+// call's arguments.
 
 import { readTextNow } from "@acme/runtime/files";
 import {
@@ -35,11 +36,11 @@ export interface WatchedFiles {
   readonly isObservingOff?: true | undefined;
   /** Whether some of the plan's calls are expected not to be fully observed. Undefined if it has no calls. */
   readonly expectsGaps?: boolean | undefined;
-  /** When they started. */
+  /** When the calls started. */
   readonly startedMs?: number | undefined;
   /** Identifies the submitting machine, whose temporary files and local disks count. */
   readonly machine?: string | undefined;
-  /** Its PATH, unless the calls set their own. */
+  /** That machine's PATH, unless the calls set their own. */
   readonly searchPath?: string | undefined;
   readonly staleOutputs?: readonly StaleOutput[] | undefined;
   /** Files that all calls name, and that each call checks. Empty if there are too many. */

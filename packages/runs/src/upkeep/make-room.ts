@@ -1,4 +1,5 @@
-// Deletes the results that updates have replaced, so that they are never the reason why a run lacks space.
+// When an update replaces a result, the run keeps the old version as a cache (see state/replaced-results.ts). This file
+// deletes those versions when the disk or quota is full, so that they never cause a run to lack space.
 
 import { randomBytes, randomUUID } from "node:crypto";
 import { writeFile } from "node:fs/promises";

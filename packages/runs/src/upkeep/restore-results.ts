@@ -1,7 +1,8 @@
-// Makes earlier versions of results current again, as results of the accepted revision.
+// When the user undoes an edit, an earlier version of a result can be valid again. `restoreResults` makes such versions
+// current under the newly accepted plan, so that their calls need not run.
 //
-// The plan lists their calls as pending. Whatever step a crash interrupts, a call therefore has either no valid
-// result or the restored one, and the next plan finds both versions again.
+// The plan lists these calls as pending. After a crash at any step, a call therefore has either no valid result or the
+// restored one, and the next plan finds both versions again.
 
 import { renameSync } from "node:fs";
 import { basename, join } from "node:path";

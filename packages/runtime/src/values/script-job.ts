@@ -1,5 +1,6 @@
-// The environment variables through which a batch job tells the calls of a batch script how much time they have,
-// and which thread limits it had before its worker started.
+// When the calls of a map run a batch script, they need two facts about the job around them: how much time they have,
+// and which thread limits were set before the worker started. The job script exports each as an environment variable.
+// This file writes those `export` lines and parses the values.
 import { threadVariables } from "../text/thread-variables.js";
 
 export const scriptJobVariable = "ACME_SCRIPT_JOB";

@@ -1,4 +1,6 @@
-// Separates a packed function from the texts of its modules, so that an edit of those can be judged by itself.
+// Helps to decide whether an edit of the user's modules affects a packed (serialized) function. `withoutModules` hashes
+// the function without those modules, so that their edits can be judged separately. `entryParts` lists the names that
+// the function uses from modules.
 import { pathToFileURL } from "node:url";
 import type { CodePart } from "@acme/protocol";
 import { moduleNameOf, outlineModule } from "../inspect/outline.js";

@@ -1,8 +1,10 @@
-// Reduces a JavaScript or TypeScript module to the parts that `code-outline.ts` describes, without running it.
+// To decide whether an edit matters, acme compares "outlines" of a module: its top-level parts, and the names that each
+// uses (see `code-outline.ts` in the protocol package). `outlineModule` builds one for JavaScript or TypeScript,
+// without running the module.
 //
-// Unlike Python's, a module's functions can be reached only by name, through its namespace object or by `eval`.
-// So the syntax tells which of them may run, and no record of calls is needed. V8's coverage would give one, but
-// keeps it from optimizing the functions.
+// Unlike in Python, a module's functions can be reached only by name, through its namespace object or by `eval`. The
+// syntax thus shows which may run, and no record of calls is needed. V8's coverage would provide one, but prevents
+// optimization.
 import { hash } from "node:crypto";
 import { isBuiltin } from "node:module";
 import { dirname, join } from "node:path";

@@ -1,4 +1,6 @@
-// Runs a set-up that has arrived with a function, once in a process, and checks that it has had the same effect.
+// A function can arrive on a worker with a "set-up": steps that repeat what the user's program imported and configured
+// before the map (see find-set-up.ts). `applySetUp` runs these steps once per process. Some steps check that the effect
+// is the same as in the program.
 import { hash } from "node:crypto";
 import { inspect, types } from "node:util";
 import { FunctionShipError } from "../ship-error.js";

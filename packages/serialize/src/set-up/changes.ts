@@ -1,5 +1,7 @@
-// Decides what a statement changes of the modules, libraries and globals that a function can reach. It follows
-// calls into the user's own functions. A call of a library is judged by its name and by what its code assigns.
+// Decides whether a statement of the user's program changes a module, library or global that the mapped function can
+// reach. Workers must repeat such a change (see find-set-up.ts). Start at `EffectSearch.visit`. It follows calls into
+// the user's own functions, and judges a library call by its name and by what its code assigns. It also collects
+// actions that must not be repeated, such as writing a file.
 import { EventEmitter } from "node:events";
 import { isBuiltin } from "node:module";
 import { importRecord, moduleCall } from "../functions/imports.js";
@@ -232,7 +234,7 @@ export class EffectSearch {
     else for (const use of uses) this.visit(code, use);
   }
 
-  /** The exception is a value that is made only once: the program's arguments have then decided it. */
+  /** Finds lazy initializations in a function that the program has tried out. Its arguments decided their values. */
   #visitTried(code: LiveFunction, uses: readonly Use[]): void {
     const wasInTried = this.#isInTried;
     this.#isInTried = true;

@@ -1,8 +1,8 @@
-// Refuses a map whose modules have kept a value from an environment or a working directory that the program has
-// changed since. Workers import them in the present one.
+// A module may compute a constant from the environment or working directory when it is imported. If the program changes
+// those afterwards, workers would compute another value. `assertNoEarlyConstants` refuses such a map.
 //
-// The constant's expression is computed again in an empty context, where it can have no effect. Comparing on the
-// workers instead would also stop for the variables of a job, and would store digests of secrets.
+// It evaluates the constant's expression again in an empty context, where it can have no effect. Comparing on the
+// workers instead would also refuse variables that a batch job sets, and would store digests of secrets.
 import assert from "node:assert";
 import { readFileSync } from "node:fs";
 import path from "node:path";

@@ -1,7 +1,7 @@
-// Finds the set-up that workers need for a function: what the program has imported and changed before the map.
-//
-// An assignment is carried as the value that it has left, which is right however the program came to it. Only a
-// call is run again.
+// Before it starts a map, a program may import plugins or configure libraries, as in `dayjs.extend(utc)`. Workers do
+// not run the program, so they must repeat this "set-up". `findSetUp`, the entry point of this folder, searches the
+// statements that have run so far, and returns the steps for workers. For an assignment, it sends the resulting value,
+// which is correct however it was computed. Only function calls are run again.
 
 import { isBuiltin } from "node:module";
 import { isAcmeError } from "@acme/protocol";

@@ -1,4 +1,5 @@
-// Recognizes a value that a function makes only once, from the arguments of its first call. Uses only syntax.
+// Recognizes lazy initialization, as in `model ??= load(name)`, from syntax alone. The arguments of the first call
+// decide such a value, so workers may need to repeat that call (see find-set-up.ts).
 import { type AnyNode, findBinding, isFunction } from "../inspect/syntax.js";
 import { chainOf, type Use, usesIn } from "./uses.js";
 

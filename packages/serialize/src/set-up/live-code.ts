@@ -1,5 +1,7 @@
-// Joins syntax with the running program: which variable a name is, what a path holds now, and whether a function
-// is the user's or a library's.
+// Helpers for the search in find-set-up.ts, which connect parsed code to the values of the running program.
+// `liveFunction` parses a function and gives access to its variables. `variableOf` finds where a name is declared, and
+// `valuesAlong` reads the current values along a path such as `a.b.c`. `urlOf` and `isOwnFile` tell the user's
+// functions from those of libraries.
 import { types } from "node:util";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { isInstalled } from "../functions/function-warnings.js";

@@ -1,5 +1,6 @@
-// Refuses a map whose calls pass values to each other, or back to the program, through a variable. Every worker has
-// its own copy of it. Caches, scratch space and counters that nobody reads give the values of a loop, and pass.
+// Every worker has its own copy of a function's variables, so calls cannot use one to pass values to each other or back
+// to the program. `assertNoLostChanges` refuses a map that tries to, as with `total += x`. Caches, scratch space and
+// counters that nobody reads are allowed, because the results equal those of a plain loop.
 import { looksLikeGenerator } from "../inspect/generators.js";
 import { type AnyNode, isFunction } from "../inspect/syntax.js";
 import { FunctionShipError } from "../ship-error.js";

@@ -1,4 +1,6 @@
-// Lists the statements that the user's program has run on its way to this moment, in order.
+// Lists the statements that the user's program has run before starting a map, so that find-set-up.ts can search them.
+// `programFrames` finds the user's code on the call stack. `statementsSoFar` returns, in order, the statements before
+// each frame's position, and the rest of any loop around the map.
 import { createRequire } from "node:module";
 import { orElse } from "@acme/runtime/values";
 import { importRecord, mainFile } from "../functions/imports.js";

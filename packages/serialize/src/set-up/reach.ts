@@ -1,5 +1,6 @@
-// Finds what a function can reach in the running program, through the user's own code: functions, variables,
-// properties and libraries. It does not look into libraries.
+// `Reach` collects all that a mapped function can use in the running program: functions, variables, properties and
+// libraries. It follows the user's own code, but does not look into libraries. Workers need to repeat only those
+// changes of the program that affect something in this set (see find-set-up.ts).
 import { types } from "node:util";
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import { perWorkerFactory } from "../functions/function-options.js";

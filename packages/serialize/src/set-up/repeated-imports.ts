@@ -1,5 +1,6 @@
-// Chooses the imports of the program that workers repeat: the bare ones, and those of modules that set up what the
-// function uses while they load.
+// Chooses which of the program's imports workers must repeat; start at `importSteps`. There are two kinds. One is a
+// bare import, such as `import "./setup.js"`. The other is a module that, while it loads, changes something that the
+// mapped function uses.
 import { readFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
 import { getOrInsert, orElse } from "@acme/runtime/values";

@@ -1,5 +1,6 @@
-// Writes the steps of a set-up. Each is a function that is sent as source, with the imports and variables that its
-// text uses.
+// Generates the steps by which workers repeat a program's set-up (see find-set-up.ts). Each step is a function that is
+// sent as source, with the imports and variables that it uses. `importStep` imports modules, `copyStep` assigns a
+// value, `Replay` runs a statement again, and `globalsStep` checks that globals exist.
 
 import { assignedAnywhere } from "../functions/captures.js";
 import { describeAs } from "../functions/describe.js";
@@ -102,7 +103,7 @@ export class Replay {
     this.#reach = reach;
   }
 
-  /** Runs the statement, without those parts of it that serve something else than these uses. */
+  /** Returns a step that runs the statement, without the parts that these uses do not need. */
   step(needed: readonly Use[]): SetUpStep {
     const { node, frame, uses } = this.#statement;
     const isOwn = (use: Use) => variableOf(this.#statement, use).level === "local";
@@ -127,7 +128,7 @@ export class Replay {
     return this.stepFor(text.slice(node.start).replace(/^export\s+(?:default\b)?/, ""), remaining);
   }
 
-  /** Runs a text that has these uses of the statement's variables. */
+  /** Returns a step that runs `text`. `uses` lists where that text uses the statement's variables. */
   stepFor(text: string, uses: readonly Use[], given: Record<string, unknown> = {}): SetUpStep {
     const variables = { ...given };
     const body = `${this.#declarations(uses, variables, new Set())}{${text}\n}`;

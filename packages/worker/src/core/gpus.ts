@@ -1,5 +1,5 @@
-// Chooses the GPUs of a task. The resource `GPU` alone does not suffice: two devices with half a share left
-// each have no room for a whole one.
+// Chooses which of the worker's GPUs a task runs on. A task may ask for a fraction of a GPU, so counting the resource
+// `GPU` is not enough: two devices that are each half free have no room for a task that needs a whole one.
 import type { Computation, Execution } from "./task.js";
 
 /** Sums of shares such as 0.1 are not exact. */

@@ -1,6 +1,7 @@
-"""What the calls of joblib ignore in scikit-learn's estimators: how long they took, and ``n_jobs``.
+"""Omits timings and ``n_jobs`` from the fingerprints of scikit-learn's estimators in joblib calls.
 
-Neither changes a fit. Both count in a map whose own code reads them.
+The code calls these two "effort". Neither changes a fit, so they should not outdate a result. They
+do count if the map's own code reads them, which ``effort_read_by`` detects.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Traverses a value with everything that it refers to, and hashes it for ``_fingerprint.py``."""
+"""Hashes a value with everything that it refers to, for ``_fingerprint.py``.
+
+``Walk.named`` hashes one value, and ``Walk.parts`` hashes functions with each variable that they
+use. Both recurse through ``_digest``, which handles cycles and objects that occur twice.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Pickles submitted calls at once, so that later changes of the program cannot reach them."""
+"""Pickles calls when they are submitted, so that the program's later changes cannot affect them.
+
+A ``Batch`` holds calls of one function that were submitted together. ``Batch.call`` returns the
+data to send for one of them. ``_growing_maps.py`` uses the other methods to choose or start a map.
+"""
 
 from __future__ import annotations
 

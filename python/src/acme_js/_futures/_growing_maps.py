@@ -1,7 +1,8 @@
-"""Runs submitted calls as growing maps of ``acme serve``, which share their workers.
+"""Runs calls that are submitted over time, as by an ``Executor``. Start at ``GrowingMaps.submit``.
 
-One map serves all calls for which processes need the same set-up. If results are stored, each map
-is a run, and serves one function.
+Each call is added to a "growing map": a map in ``acme serve`` that accepts more calls while it
+runs. These maps share their workers. One map takes all calls whose processes need the same set-up.
+If results are stored, each map is a run and has only one function.
 """
 
 from __future__ import annotations
@@ -116,7 +117,7 @@ class GrowingMaps:
     def close(self) -> None:
         """Waits for all calls, finishes the runs, and gives up the workers.
 
-        Raises if a map has stopped, and no call has told of that.
+        Raises if a map has stopped with an error that no call's future has reported.
         """
         self._queue.wait()
         with self._lock, self._ending:

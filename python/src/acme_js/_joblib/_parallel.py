@@ -1,4 +1,8 @@
-"""Takes over a joblib ``Parallel`` for one call of it, whether its calls are stored or streamed."""
+"""The base class for running one invocation of joblib's ``Parallel`` on acme.
+
+It overrides joblib's batching and timeout. The subclass in ``_stored.py`` stores results in a run
+folder, and the one in ``_streamed.py`` stores nothing.
+"""
 
 from __future__ import annotations
 

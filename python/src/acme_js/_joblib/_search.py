@@ -1,6 +1,7 @@
-"""Records for the report how a search of scikit-learn chooses its best candidate.
+"""Records how a scikit-learn search, such as ``GridSearchCV``, chooses its best candidate.
 
-Its calls do not say so, and ``refit`` may change while they stay the same.
+The run's report needs this to name that candidate. It cannot be derived from the calls, because
+``refit`` may change while they stay the same.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Computes the calls of one joblib ``Parallel`` as a map, whose run is a step of its block."""
+"""Runs the calls of one joblib ``Parallel`` as a map whose results are stored.
+
+A "block" is a ``with parallel_config(...)`` statement. Each ``Parallel`` in it is a "step", with
+its own run in the block's ``output_dir``. Start at ``StoredCalls``, which collects the calls and
+computes them as a ``_BlockMap``. ``_Stream`` delivers results if ``Parallel`` returns a generator.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +45,7 @@ class StoredCalls(ParallelCalls):
         super().__init__(parallel, options, nested, series, pre_dispatch=CALLS_MAX + 1)
         self._folder = folder
         self._inputs = YieldedCalls(folder.path, self._is_generated)
-        #: Those that have not been called yet, by the position of their call.
+        #: The callbacks that have not been called yet, by the position of their call.
         self._callbacks: dict[int, Callback] = {}
         self._stream: _Stream | None = None
 

@@ -1,4 +1,8 @@
-"""Submits the calls of one joblib ``Parallel`` to growing maps as they come, and stores nothing."""
+"""Runs the calls of one joblib ``Parallel`` as they arrive, without storing their results.
+
+Start at ``StreamedCalls``. It reads a limited number of calls ahead, and submits them to maps that
+accept more calls while they run (see ``_futures/_growing_maps.py``).
+"""
 
 from __future__ import annotations
 
@@ -71,7 +75,7 @@ class StreamedCalls(ParallelCalls):
         self._idle = idle
         self._least_calls = 2 * self._n_jobs
         self._inputs = YieldedCalls(None, self._is_generated)
-        #: Those of the calls in ``_inputs``.
+        #: The callbacks of the calls in ``_inputs``.
         self._callbacks: list[Callback] = []
         #: The callback of each submitted call, and its share of the bytes of its group.
         self._open: dict[Future[Any], tuple[Callback, float]] = {}
@@ -121,7 +125,7 @@ class StreamedCalls(ParallelCalls):
             maps.close()
 
     def _read_ahead(self) -> bool:
-        """Returns whether only the time has run out."""
+        """Reads more inputs. Returns True if it stopped only because its time ran out."""
         end = time.monotonic() + READING_SECONDS
         while self._has_inputs() and time.monotonic() < end:
             count = len(self._open) + len(self._callbacks)

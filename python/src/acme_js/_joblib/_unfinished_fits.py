@@ -1,6 +1,8 @@
-"""Makes the calls again in which scikit-learn has scored a lack of memory as a failed fit.
+"""Repeats scikit-learn fits that ran out of memory in an earlier attempt.
 
-Such a call gives its value to the ``Parallel`` that made it, as with any backend, and to no other.
+scikit-learn scores such a fit as failed, so its call succeeds and the result is stored. The
+``Parallel`` that made the call gets that result, as with any backend. A later one computes it
+again.
 """
 
 from __future__ import annotations
@@ -21,7 +23,7 @@ def is_unfinished(pmap: ParallelMap, result: Any) -> bool:
 
 
 def repeat(pmap: ParallelMap) -> None:
-    """Makes those calls of a computed map again."""
+    """Repeats the calls of a computed map for which ``is_unfinished`` is true."""
     numbers = _call_numbers(pmap.run)
     pmap.compute(redo=[numbers[at] for at, x in enumerate(pmap.results) if is_unfinished(pmap, x)])
 
@@ -33,7 +35,7 @@ def _is_to_redo(result: Any, attempt: str) -> bool:
 
 
 def _call_numbers(run: Run) -> list[int]:
-    """Returns them by position, from which they differ after an update."""
+    """Returns the call number at each position. The two can differ after an update."""
     texts: list[str] = []
     run._read({"op": "table"}, lambda event: texts.append(event["text"]))
     return [json.loads(line)["call"] for line in "".join(texts).split("\n") if line]

@@ -1,9 +1,11 @@
-"""Continues a run that an earlier release began, whose fingerprints have another format.
+"""Lets a run from an earlier release keep its results, although fingerprints have since changed.
+
+``migrate`` fingerprints the current map by that release's rules, for comparison with the run.
 
 - Code and inputs that match by that release's rules keep their results. Format 1 is that of 0.3.0.
   Format 2, of 0.4.0, is today's with fewer caches left out.
-- Up to 0.5.0, an OmegaConf config counted by its pickle, also in today's format, maps did not
-  advance random generators, and the times and ``n_jobs`` of estimators always counted.
+- Up to 0.5.0, three rules differed, even in today's format. An OmegaConf config counted by its
+  pickle. Maps did not advance random generators. Estimators' times and ``n_jobs`` always counted.
 - An object whose state that release compared only in part matches nothing, since the results may
   already be stale.
 - While the code is unchanged, calls go on without the settings that the release did not send, so

@@ -1,6 +1,8 @@
-"""Writes the function and arguments of a map as one graph of objects.
+"""Pickles the function and arguments of a map into an "archive", which workers load.
 
-``archive.py`` among the workers' programs reads it, and describes its layers.
+Start at ``ArchiveWriter.write``. The archive is one graph of objects in three layers of pickles:
+the set-up of a process, what all calls share, and each call's own values. Workers read it with
+their ``archive.py``, which describes the layers.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The places of an archive: a zip file with the large buffers beside it, or this process."""
+"""Stores an archive, the pickled function and arguments of a map (see ``_archive.py``).
+
+``FolderArchive`` writes a zip file, with large buffers as separate files beside it.
+``MemoryArchive`` keeps the same entries in this process.
+"""
 
 from __future__ import annotations
 

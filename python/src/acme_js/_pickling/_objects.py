@@ -1,4 +1,8 @@
-"""Describes the function and arguments of a map to ``acme serve``."""
+"""Prepares a map's function and arguments for ``acme serve``, the Node process that runs maps.
+
+``PickledMap.of`` fingerprints them. Its ``request`` is the JSON description to send, and its
+``write`` stores the pickles that workers load.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +66,7 @@ class PickledMap:
 
     @functools.cached_property
     def request(self) -> dict[str, Any]:
-        """Most batches of an ``Executor`` need none."""
+        """The map's description for ``acme serve``. Most ``Executor`` batches never need it."""
         found, (_, name, calls, initializer) = self.found, self._map.definition
         pickled = {
             "format": FORMAT,

@@ -1,4 +1,9 @@
-"""Tells who may have changed a variable of a module: an import, the calls' code, or the program."""
+"""Works out which code may have changed a variable in one of the user's modules.
+
+It may be an import, the mapped function, or the rest of the program. Workers repeat the first two
+themselves, so ``_stored_state.py`` sends only the program's changes. ``Authors`` decides from the
+names in the source code; start at its ``may_be_stored`` and ``is_left_to_workers``.
+"""
 
 from __future__ import annotations
 

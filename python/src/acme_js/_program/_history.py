@@ -1,4 +1,9 @@
-"""Reconstructs what the program has run so far, from its cells or its script and from the stack."""
+"""Reconstructs which statements the user's program has run, from its source and the call stack.
+
+``_set_up.py`` searches them for library settings that workers must repeat. Start at
+``History.add_program``. It reads the notebook's cells or the script, follows calls of the user's
+functions, and lists an ``Event`` for each statement that may have run.
+"""
 
 from __future__ import annotations
 

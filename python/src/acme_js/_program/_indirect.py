@@ -1,7 +1,8 @@
-"""Finds what a map's code reaches without naming it, where a call would miss it in silence.
+"""Finds functions and classes that a map's code uses without naming them.
 
-A name that ``globals()[name]`` or ``eval`` does not find raises, and the error says what to do.
-That is not so if a built-in function has the same name, or for a list of subclasses.
+Workers get only what the code names. Usually a lookup by ``globals()[name]`` or ``eval`` then
+raises an error with advice. This file detects the cases that would go wrong silently: a function
+that shadows a built-in one, ``__subclasses__()``, and code that searches ``globals()``.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Describes a module's variable as a tree of digests, so that two processes can compare it."""
+"""Describes a module's variable as a tree of digests, so that two processes can compare it.
+
+``_stored_state.py`` compares the program's value with that of a fresh import, to find the parts
+that the program has changed. Start at ``Snapshots.of``. A ``Place`` is the path to such a part.
+"""
 
 from __future__ import annotations
 

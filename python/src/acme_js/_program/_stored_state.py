@@ -1,9 +1,10 @@
-"""Finds what the program has stored in its own modules, as far as a map's code can reach it.
+"""Finds the program's changes to its own modules, such as ``config.RATE = 2``, for workers.
 
-A module may have been imported before acme, so nothing has recorded what its import made. A value
-is compared with the text of its file if that decides it. Otherwise it is compared with a fresh
-import, but only if the program's source may change it. Workers import each module as usual, and
-then get the differences; see ``module_state.py`` among their programs.
+Start at ``StoredState``, which checks the variables that a map's code can reach. A module may have
+been imported before acme, so its original values were not recorded. A value is compared with the
+module's source if that settles it. Otherwise it is compared with a fresh import, but only if the
+program's source may change it. Workers import each module as usual, and then apply the differences
+with their ``module_state.py``.
 """
 
 from __future__ import annotations

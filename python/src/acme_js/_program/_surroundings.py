@@ -1,4 +1,8 @@
-"""Collects what calls need of this process besides the variables that their code names."""
+"""Collects the state of this process that calls need, besides the variables that their code names.
+
+``Surroundings`` gathers the program's changes to its own modules, library settings, warning filters
+and package versions. Its ``refuse_differences`` raises if workers cannot reproduce that state.
+"""
 
 from __future__ import annotations
 

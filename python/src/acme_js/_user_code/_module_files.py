@@ -1,4 +1,8 @@
-"""What the file of a user module says, which workers import, and whether it has been edited."""
+"""Parses the current source file of one of the user's modules; start at ``ModuleFile.read``.
+
+Workers import that file, which may differ from the module in this process. ``ModuleFile`` lists the
+file's constants and statements, and detects whether it was edited after this process imported it.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
-"""Reads from source code which names it may change. ``_stored_state.py`` then compares values.
+"""Finds, from source code alone, which names a module or cell reads, calls and may change.
 
-Names are not resolved: ``a.rate = 1`` counts for everything that is called ``rate``.
+Start at ``Source``, which has a ``Uses`` record for the top level and for each function. Names are
+not resolved: ``a.rate = 1`` counts for everything that is called ``rate``. The result only selects
+candidates, whose values ``_stored_state.py`` then compares.
 """
 
 from __future__ import annotations

@@ -1,5 +1,6 @@
-// Converts the observations of schemas 3 and 4, which listed only the files that calls read and wrote. What they
-// lack is marked as unrecorded, and gets the state in which this release first sees it.
+// An "observation" records what a call has used and written. In run folders of schemas 3 and 4, it listed only files.
+// `convertLines` converts those records to the current format. Whatever they lack is marked as unrecorded, and is
+// assumed to have been as this release first finds it.
 import type { Dependency } from "../../core/dependency.js";
 import { isIncidental } from "../../core/file-names.js";
 import { type FileStamp, isAbsent, unknownFile } from "../../core/file-versions.js";

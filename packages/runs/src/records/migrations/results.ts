@@ -1,5 +1,6 @@
-// Starts to track what earlier releases did not record of their results. It counts in the state in which this
-// release first sees it, so that an upgrade neither stops a run nor computes anything.
+// Earlier releases of acme recorded less about what a result depends on, such as software and settings. For their runs,
+// `adoptEarlierResults` fills the gaps with the state that this release first finds. Upgrading acme therefore neither
+// stops a run nor recomputes any result.
 
 import type { ValueDependency } from "../../core/dependency.js";
 import { absentFile } from "../../core/file-versions.js";

@@ -1,5 +1,5 @@
-// Builds the dashboard's detail view of a map's task. It speaks of the calls, since the task's own error and
-// history are those of acme's wrapper around them.
+// Builds the dashboard's detail view for a task that runs calls of a map. The view shows the inputs, durations and
+// failures of those calls. It omits the task's own error and history, which describe only acme's wrapper.
 import { callsOfKey, keySplit, mapOfKey, type TaskKey } from "@acme/protocol";
 import type { CallDetails, FailedCall, TaskCall, TaskDetails } from "@acme/protocol/dashboard";
 import type { Task } from "../../engine/model.js";

@@ -1,5 +1,6 @@
-// Keeps what maps report about the calls of their tasks, so that a bar of the task stream can be explained
-// after its task has been released. Only the client has the inputs and the tracebacks.
+// A user can click a bar in the dashboard's task stream to see its calls, even after the task has been released. Only
+// the client knows the inputs and tracebacks of calls, so it reports them to the scheduler. `MapTasks` stores these
+// reports up to a size limit, and then keeps those of the latest and the slowest tasks.
 import type { TaskCalls } from "@acme/protocol/dashboard";
 import { coreLimits } from "../../limits.js";
 
