@@ -1,6 +1,7 @@
-// The entry point of the `acme` command. Messages for people go to stderr, and output for shells and
-// programs to stdout. No other file of this package may handle signals or exit the process.
-// Each action imports its own code, so that a command does not wait for the others to load.
+// The entry point of the `acme` command. Messages for people go to stderr, and output for shells and programs to
+// stdout. No other file of this package may handle signals or exit the process. Each action imports its own code,
+// so that a command does not wait for the others to load. `actions` has one method per subcommand; the `try` block
+// below it parses the command line (see program.ts) and runs one.
 
 import { createRequire } from "node:module";
 import { sparkActions } from "@acme/jobqueue/spark-commands";

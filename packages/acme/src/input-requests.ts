@@ -123,6 +123,7 @@ function readRequests(flags: ClusterFlags, args: readonly unknown[], hint: strin
   return { options: options as PerCallOptions<unknown[]>, columns: [...columns.values()] };
 }
 
+/** Converts a table cell to the value of a map option. Time limits are written in seconds. */
 function cellValue(option: string, cell: unknown, location: string): unknown {
   const text = String(cell ?? "").trim();
   if (text === "" || Number.isNaN(cell)) {
@@ -134,6 +135,7 @@ function cellValue(option: string, cell: unknown, location: string): unknown {
   throw new MapUsageError(`${location} has ${text}: give seconds, above 0`);
 }
 
+/** Finds the one named input or table column that has this name. Throws if there is none, or several. */
 function findColumn(
   args: readonly unknown[],
   name: string,

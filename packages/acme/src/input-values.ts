@@ -1,5 +1,7 @@
-// Converts command-line words and JSON to typed values. A program receives the text as written. A function
-// receives numbers, unless that would make two different inputs equal, such as `1.1` and `1.10`.
+// Converts command-line words and JSON to typed values. A program receives the text as written. A function receives
+// numbers, unless that would make two different inputs equal, such as `1.1` and `1.10`. map-inputs.ts calls
+// `convertWords` for plain words. For JSON it calls `parseJson`, and then `convertJsonList` (one value per call) or
+// `convertJsonValue` (one value for all calls).
 import {
   convertText,
   findSameNumber,
@@ -111,6 +113,7 @@ function convertValue(word: string, type: ValueType, { name, isPython }: ValueRu
   throw new MapUsageError(`--type ${name}=${type}: ${JSON.stringify(word)} is not a valid ${type}`);
 }
 
+/** Whether two different words would become the same number. Warns if so. */
 function hasDuplicateNumber(
   words: readonly string[],
   { name, warn, isPython }: ValueRules,

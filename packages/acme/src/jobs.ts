@@ -14,7 +14,7 @@ import { formatTable } from "./terminal-text.js";
 export interface ListedJobs extends QueuedJobs {
   /**
    * The state of the cluster that owns the jobs. It is `gone` if its directory is missing or its scheduler
-   * does not respond, and `unknownOwner` if it cannot be checked from this machine or uses another `ACME_HOME`.
+   * does not respond, and `unknown` if it cannot be checked from this machine or uses another `ACME_HOME`.
    */
   readonly owner: "alive" | "gone" | "unknown";
   /** Where the owner is, or what is wrong. */
@@ -43,7 +43,7 @@ export async function listJobs(): Promise<ListedJobs[]> {
 /** Returns the name of the cluster directory. Jobs that join an existing scheduler add a suffix to it. */
 const clusterDirName = ({ cluster }: QueuedJobs): string => cluster.split(":")[0] as string;
 
-/** Changes the owner from `gone` to `unknownOwner` if the jobs may belong to a cluster in another `ACME_HOME`. */
+/** Changes the owner from `gone` to `unknown` if the jobs may belong to a cluster in another `ACME_HOME`. */
 async function recheckOwner(job: QueuedJobs): Promise<Partial<ListedJobs>> {
   const unknownOwner = (note: string) => ({ owner: "unknown", note }) as const;
   let home: string | null;
@@ -83,6 +83,7 @@ export interface Owners {
   readonly detached: readonly UnendedRun[];
 }
 
+/** Adds to each job the state of the cluster or detached run that owns it, and the run's folder. */
 export function withOwners(jobs: readonly QueuedJobs[], owners: Owners): ListedJobs[] {
   // A coordinator job proves that a detached run exists, even one with another ACME_HOME.
   const coordinatorRuns = jobs

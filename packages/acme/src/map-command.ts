@@ -1,5 +1,6 @@
-// Implements `acme map` and `acme resume`: loads the function, runs the map and returns the lines for
-// stdout. Progress messages and warnings are printed to stderr.
+// Implements `acme map` (`mapCommand`) and `acme resume` (`resumeCommand`). Each loads the function and builds a
+// map. Both then call `compute`, which runs the map and returns the lines for stdout. Progress messages and
+// warnings are printed to stderr.
 
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
@@ -232,6 +233,7 @@ const isPythonTarget = (target: string): boolean =>
 
 const programFlags = ["shell", "reads", "exitCodes", "cwd", "stdin", "log"] as const;
 
+/** Loads the function that a target such as `a.ts#f`, `a.py#f` or `package.module:f` names. */
 async function importExport(target: string): Promise<AnyFunction> {
   const [, script, functionName] = pythonFilePattern.exec(target) ?? [];
   if (script !== undefined && !functionName) {
@@ -272,6 +274,7 @@ function rejectShellScript(file: string): void {
   );
 }
 
+/** Computes, detaches or only plans the map, as the flags ask. */
 async function compute(
   pmap: AnyMap,
   flags: ClusterFlags,

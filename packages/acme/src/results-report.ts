@@ -1,6 +1,6 @@
-// Implements `acme results`, which summarizes a run. If the run was killed, the command also updates its
-// container (the HDF5 file with all results). On request, it consolidates, tidies or verifies the run, or
-// writes a report.
+// Implements `acme results`, which summarizes a run. If the run was killed, the command also updates its container
+// (the HDF5 file with all results). On request, it consolidates, tidies or verifies the run, or writes a report.
+// Start at `resultsCommand`. `runText` assembles the summary; the functions below it each format one part.
 
 import { basename } from "node:path";
 import {
@@ -264,6 +264,7 @@ function timeRows(run: RunDescription): [string, string][] {
   ];
 }
 
+/** Lists the calls that continued from checkpoints, those with the most starts first. */
 function startRows({ continued, fromPython }: RunDescription): [string, string][] {
   const { maxListedInputs } = commandLimits;
   const lines = continued

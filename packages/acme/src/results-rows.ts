@@ -9,7 +9,11 @@ import { displayWidth, escapeControlChars, truncateToWidth } from "./terminal-te
 
 type Row = Readonly<Record<string, unknown>>;
 
-/** @throws NoRunError, NoResultError; ArgumentError if there is no such column */
+/**
+ * Prints the table for `--table`, `--sort` or `--head`.
+ *
+ * @throws NoRunError, NoResultError; ArgumentError if there is no such column
+ */
 export async function printRows(
   folder: string,
   { name, table, sort, head }: ResultsFlags,
@@ -32,6 +36,7 @@ export async function printRows(
     );
 }
 
+/** The warning about columns whose text was escaped to keep spreadsheets from running it. */
 const guardedText = (columns: readonly string[]): string =>
   `acme: WARNING: in ${columns.length === 1 ? "the column" : "the columns"} ` +
   `${escapeControlChars(columns.join(", "))}, ` +

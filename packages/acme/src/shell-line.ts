@@ -6,6 +6,7 @@ import { MapUsageError } from "./errors.js";
 const placeholderPattern = String.raw`\{(?:\d+|[\p{L}_][\p{L}\p{M}\p{N}_]*)(?:\.[\p{L}\p{M}\p{N}_]+)*(?:\.\.\.)?\}`;
 /** A placeholder with the plain text around it, so that the file `data/{0}.nii` is still watched. */
 const valuePattern = String.raw`(?:[\w./-]*${placeholderPattern})+[\w./-]*`;
+/** Matches one token: doubled braces (`literal`), shell syntax, a placeholder (`value`), or any one character. */
 const tokenPattern = new RegExp(
   String.raw`(?<literal>\$?\{\{[^{}]*\}\})|\$\{[#!]?\w*:?[-=+?#%/]*|\$[\w(']\w*|~\w*/|(?<value>${valuePattern})|[^]`,
   "guy",
@@ -62,7 +63,10 @@ export function shellCommand(line: string) {
   };
 }
 
-/** A parser cannot read the line before it is a script: whether `\{0}` is a placeholder depends on its quotes. */
+/**
+ * Updates the open quotes and parentheses after a token. A shell parser cannot do this, because the line is not yet
+ * a script: whether `\{0}` is a placeholder depends on its quotes.
+ */
 function trackQuotes(openDelimiters: string[], token: string): void {
   const innermost = openDelimiters.at(-1);
   if (innermost?.endsWith("'")) {

@@ -1,6 +1,7 @@
-// Writes a note of the call that each executor (a worker's thread or process) started last in a detached
-// run. The run's coordinator may be killed along with a call that exhausts the job's memory, or be
-// suspended with the job. The next coordinator then learns from the notes which calls were running.
+// Writes a note of the call that each executor (a worker's thread or process) started last in a detached run. The
+// run's coordinator may be killed along with a call that exhausts the job's memory, or be suspended with the job.
+// The next coordinator then learns from the notes which calls were running. Workers call `recordCallStart`, and the
+// coordinator calls `readStartedCalls`.
 
 import { fdatasync, openSync, readFileSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";

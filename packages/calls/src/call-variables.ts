@@ -35,8 +35,8 @@ export function setCallVariables({ threads, gpus, isExact }: CallShare): () => v
 }
 
 /**
- * Returns these variables and those of the program as one string. A process reads them only at startup, so
- * it can be reused only for calls with the same values.
+ * Returns the CPU and GPU variables, and those taken over from the user's program, as one string. A process reads
+ * them only at startup, so it can be reused only for calls with the same values.
  */
 export const callVariablesText = (): string =>
   JSON.stringify([...threadVariables, "CUDA_VISIBLE_DEVICES"].map((name) => process.env[name])) +

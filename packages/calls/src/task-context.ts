@@ -1,5 +1,7 @@
-// Gives a user's function access to the context of its call. User code imports this module on workers, so
-// it loads very little; the code that runs a call supplies the context.
+// Gives a user's function access to the context of its call. User code imports this module on workers, so it loads
+// very little; the code that runs a call supplies the context. Start at `getTaskContext`. All types but
+// `TaskContext` are internal: they connect the code that runs a call with its programs, Python processes and file
+// observation.
 
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
 import type { CodeUse } from "@acme/protocol";

@@ -1,5 +1,6 @@
-// Chooses and starts a cluster when the user specifies none. Providers are tried in order, with the local
-// machine as the fallback. Batch-system packages register their providers on import.
+// Chooses and starts a cluster when the user specifies none. Providers are tried in order, with the local machine
+// as the fallback. Batch-system packages register their providers on import. Start at `provideCluster`, which is
+// `chooseProvider` followed by `startWith` or `startLocalCluster`.
 import { LocalCluster, type LocalClusterOptions } from "@acme/cluster";
 import { checkOptions, expectKind, isAcmeError } from "@acme/protocol";
 import { ArgumentError, NoClusterError } from "./errors.js";

@@ -1,4 +1,5 @@
 // Reads sbatch's options as sbatch does: from `#SBATCH` lines, `SBATCH_*` variables and the command line.
+// `readHeader`, `addEnvironmentOptions` and `parseOption` each read one of these sources into a `Directives` map.
 import { MapUsageError } from "../errors.js";
 
 /** Values by the long name of their option. An option without a value has the empty string. */
@@ -41,6 +42,7 @@ const exclusiveGroups = [
   ["requeue", "no-requeue"],
 ];
 
+/** Sets an option, and removes those that conflict with it. Values of `--mail-type` accumulate. */
 export function setDirective(directives: Directives, name: string, value: string): void {
   for (const conflictingName of exclusiveGroups.find((group) => group.includes(name)) ?? [])
     directives.delete(conflictingName);

@@ -31,7 +31,8 @@ export interface EarlierIndices {
 }
 
 /**
- * Another range adds to the indices of the run, unless the script's results depend on the range.
+ * Adds the command's range to the run's indices. If the script's results depend on the range, it replaces them
+ * instead.
  *
  * @returns the indices that the run will have, and those that leave it because the script's own line was shortened
  */
@@ -54,7 +55,10 @@ export function mergeIndices(
 const indicesOfLine = (text: string): readonly number[] =>
   orElse(() => parseArray(readHeader(text, "").get("array") ?? "").indices, []);
 
-/** A line that leaves its first index for new ones has moved on to another batch, even if the two overlap. */
+/**
+ * Returns the indices that the user has removed by shortening the script's `--array` line. A line that drops its
+ * first index and adds new ones names another batch instead, and removes none even if the ranges overlap.
+ */
 function excludedByLine(text: string, earlier: EarlierIndices): Set<number> {
   const [before, now] = [indicesOfLine(earlier.text), indicesOfLine(text)];
   const [inLine, inRun] = [new Set(now), new Set(earlier.indices)];
@@ -68,6 +72,8 @@ function excludedByLine(text: string, earlier: EarlierIndices): Set<number> {
 }
 
 /**
+ * Decides for each index whether it is kept, computed or left out. `command.own` is the command's range.
+ *
  * @param indices - all indices of the run, in the order of its calls
  * @param plan - undefined for a new run
  */

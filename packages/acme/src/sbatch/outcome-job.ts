@@ -38,6 +38,7 @@ import type { Submission } from "./submission.js";
 /** The first word after `acme sbatch` when it runs as that job. */
 export const outcomeJobFlag = "--outcome-of";
 
+/** What the outcome job needs to know about the submission that it reports on. */
 export interface SubmittedWork {
   readonly isComplete: boolean;
   readonly keepsResults: boolean;
@@ -164,6 +165,7 @@ async function awaitSettledOutcome(folder: string, id: string) {
   return outcome;
 }
 
+/** Returns why results of the run are outdated or doubtful now, or undefined if none that count are. */
 async function outdatedReason(folder: string, hasUpdated: boolean): Promise<string | undefined> {
   const {
     outdated,
@@ -180,7 +182,11 @@ async function outdatedReason(folder: string, hasUpdated: boolean): Promise<stri
   return first?.reason;
 }
 
-/** @returns the exit code, which counts only if SLURM has refused */
+/**
+ * Puts this job back into the queue, to wait for the run's jobs.
+ *
+ * @returns the exit code, which counts only if SLURM has refused
+ */
 async function requeue(id: string, jobs: readonly string[]): Promise<number> {
   // SLURM ends this process at once, but only a requeued job can be given a dependency.
   process.removeAllListeners("SIGTERM").on("SIGTERM", () => {});

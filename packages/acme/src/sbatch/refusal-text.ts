@@ -1,4 +1,5 @@
 // Explains why `acme sbatch` refuses to repeat a run with outdated results, with the advice that fits the change.
+// `refusalText` is for results that are certainly outdated, and `doubtText` for those that only may be.
 import { doubtAdvice, type UpdatePlan } from "@acme/client";
 import { indicesName } from "@acme/runtime/text";
 import { sbatchLimits } from "../limits.js";

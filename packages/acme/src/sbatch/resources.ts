@@ -1,4 +1,6 @@
-// Translates a script's directives into the options of a map, for SLURM or for this machine.
+// Translates a batch script's `#SBATCH` options into the options of a map: `slurmOptions` for a run on SLURM, and
+// `localOptions` for `--local`. Both use `callSize`, the CPUs, memory and time that one call needs.
+// `rejectUnsupportedDirectives` refuses the options that acme cannot honour.
 import { availableParallelism } from "node:os";
 import { type DetachOptions, mapLimits } from "@acme/client";
 import { machineMemoryBytes } from "@acme/runtime";

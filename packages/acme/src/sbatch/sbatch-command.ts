@@ -106,6 +106,7 @@ export async function sbatchCommand(words: readonly string[]): Promise<number> {
   }
 }
 
+/** One invocation of `acme sbatch`. The constructor parses the command line and the script; `run` is called once. */
 class SbatchCommand {
   readonly #commandLine: CommandLine;
   /** The environment before `toDetachOptions` changes it. */
@@ -170,7 +171,7 @@ class SbatchCommand {
     return detached?.state === "cancelled" ? 130 : 1;
   }
 
-  /** Returns the map of the run's earlier indices and this command's. */
+  /** Returns the map over the indices that the run already has and those of this command. */
   async #createMap(script: BatchScript, storedRun: StoredRun) {
     const { needs, makes } = this.#flags;
     const { directives, args } = this.#submission;
@@ -224,7 +225,11 @@ class SbatchCommand {
     return storedShellRun(resolve(this.#folder), undefined);
   }
 
-  /** @returns undefined after a dry run */
+  /**
+   * Submits the indices that need computing as a detached map, or prints them for `--dry-run`.
+   *
+   * @returns undefined after a dry run
+   */
   async #submit(
     script: BatchScript,
     options: DetachOptions,

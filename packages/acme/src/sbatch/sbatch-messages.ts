@@ -1,4 +1,6 @@
-// Formats what `acme sbatch` prints. Besides warnings, a submission has at most three lines.
+// Formats what `acme sbatch` prints; sbatch-command.ts decides when. Besides warnings, a submission has at most
+// three lines. The main message is `submittedText`, or `upToDateText` if nothing is left to compute, or
+// `dryRunLines`. `unfinishedText` reports failures after `--wait`. The other exports are warnings and notes.
 
 import { existsSync } from "node:fs";
 import { relative } from "node:path";
@@ -121,7 +123,7 @@ export function unfinishedText(unfinishedStates: readonly IndexState[], run: str
   return `${outcomeText}; see ${runCommandText("results", run)}`;
 }
 
-/** Describes the first index that another has disturbed, since the script's own log does not show that. */
+/** Reports the first index that failed because of another index's file. The script's log does not show that. */
 export function disturbanceLines(
   states: readonly IndexState[],
   errors: ReadonlyMap<number, string> | undefined,
@@ -134,6 +136,7 @@ export function disturbanceLines(
   return [];
 }
 
+/** Returns warnings about likely mistakes in a script or its command line. They are shown only for a new run. */
 export function firstRunWarnings({ text, code, directives, args }: Submission): string[] {
   const misplaced = args.filter((arg) =>
     createOptionParser().options.some(({ long }) => long === arg),

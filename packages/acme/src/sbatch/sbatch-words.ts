@@ -1,4 +1,5 @@
-// Reads the command line of `acme sbatch`.
+// Parses the command line of `acme sbatch`, on which acme's options and sbatch's are mixed. `splitArguments`
+// separates and validates them, and reads the script that follows them.
 import type { DetachOptions } from "@acme/client";
 import { commandText } from "@acme/runtime";
 import { MapUsageError } from "../errors.js";

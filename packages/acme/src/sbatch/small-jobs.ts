@@ -65,6 +65,7 @@ export interface SmallJob {
   readonly obstacle?: string | undefined;
 }
 
+/** Submits a trial job with each of `smallJobChoices` in turn, and returns the first options that work. */
 export async function findSmallJob(directives: Directives): Promise<SmallJob> {
   const choices = smallJobChoices(directives);
   let obstacle: string | undefined;

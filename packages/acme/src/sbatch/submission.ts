@@ -31,6 +31,7 @@ import { addEnvironmentOptions, type Directives, readHeader, setDirective } from
 import { callSize, rejectUnsupportedDirectives } from "./resources.js";
 import { jobIdVariables, rejectArrayCommands, scratchVariablesIn } from "./script-habits.js";
 
+/** A batch script with its arguments and merged options, as one `acme sbatch` command submits it. */
 export interface Submission {
   /** The script as it was typed, and its arguments. */
   readonly path: string;

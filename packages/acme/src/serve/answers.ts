@@ -1,5 +1,5 @@
-// Writes the JSON lines of `acme serve`. Write errors are ignored: if the reader has exited, stdin closes
-// too, which stops the server.
+// The Python package runs `acme serve` and reads its answers and events as lines of JSON. `AnswerWriter` writes
+// these lines. Write errors are ignored: if the reader has exited, stdin closes too, which stops the server.
 import { Socket } from "node:net";
 import type { Writable } from "node:stream";
 import type { ServeEvent } from "@acme/protocol";
@@ -39,6 +39,7 @@ export class AnswerWriter {
     return this.write(event);
   }
 
+  /** Sends a pickled result in pieces, as `bytes` events, and then a `value` event that completes it. */
   async sendValue(pickle: Uint8Array, metadata: ValueMetadata): Promise<void> {
     const bytes = Buffer.from(pickle.buffer, pickle.byteOffset, pickle.byteLength);
     const { servedPieceBytes } = commandLimits;

@@ -24,7 +24,10 @@ export class GrowingMaps {
   /** By the id of the request that began them. `ended` never rejects. */
   readonly #maps = new Map<number, { readonly map: GrowingMap; readonly ended: Promise<void> }>();
 
-  /** All calls refer to this, so that a task has its value from the moment when it is sent. */
+  /**
+   * The number of Python's latest round of submissions. All calls share this object, so a task carries the number
+   * that is current when it is sent.
+   */
   readonly #latest = { round: 0 };
 
   constructor(answers: AnswerWriter) {
@@ -32,6 +35,7 @@ export class GrowingMaps {
     this.#cluster = new SharedCluster((count) => void answers.send({ event: "slots", count }));
   }
 
+  /** Starts a growing map, and resolves once it accepts calls. */
   async grow(request: Request<"grow">, signal: AbortSignal): Promise<void> {
     const client = await connectIfNamed(request.options, signal);
     const options = { ...mapOptionsOf(request), client, signal };
@@ -61,6 +65,7 @@ export class GrowingMaps {
     this.#maps.get(map)?.map.submit(withData);
   }
 
+  /** Closes a map to further calls. The map that owns the shared cluster stays open until `end`. */
   finish({ map: id }: Request<"finish">): void {
     const { map } = this.#maps.get(id) ?? {};
     if (map !== undefined && !this.#cluster.isOwner(map)) map.finish();

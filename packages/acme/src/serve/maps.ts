@@ -1,5 +1,6 @@
-// Handles the `acme serve` requests that run maps or start workers. Options are those of the JavaScript
-// API, except for a few values that JSON cannot represent.
+// Handles the `acme serve` requests with which Python runs a map (`startMap`), resumes a run (`resumeMap`) or
+// starts workers (`setUpCluster`). Options are those of the JavaScript API, except for a few values that JSON
+// cannot represent.
 import {
   Client,
   type ComputeMapOptions,

@@ -1,5 +1,6 @@
-// Implements `acme serve`: answers requests from stdin one at a time, until stdin closes or the parent
-// process dies. Messages for people go to stderr.
+// Implements `acme serve`, the process through which the Python package runs maps and reads runs. `serve` reads
+// JSON requests from stdin and answers them one at a time, until stdin closes or the parent process dies. `Session`
+// passes each request to its handler. Messages for people go to stderr.
 
 import { createInterface } from "node:readline";
 import {
@@ -80,6 +81,7 @@ function followProgram({ cwd, env = {}, argv }: ServeRequest): void {
   if (argv !== undefined) setProgramArguments({ script: argv[0], args: argv.slice(1) });
 }
 
+/** The state that the server keeps between requests. There is one per process. */
 class Session {
   readonly growingMaps: GrowingMaps;
   readonly #answers: AnswerWriter;
@@ -153,6 +155,7 @@ class Session {
     }
   }
 
+  /** Creates the folder in which Python stores a map's pickled function and arguments. */
   async #place(request: PlaceRequest): Promise<ObjectsFolder> {
     await this.release();
     const folder = await makeObjectsFolder(request);

@@ -1,5 +1,7 @@
-// Runs a worker on each rank except rank 0, until rank 0 closes it or disappears. The worker is a child
-// process, so that the rank can still shut down cleanly if a model crashes the worker.
+// Under an MPI launcher, rank 0 runs the user's program and all other ranks compute its calls. Each of these runs
+// `runRankWorker`, or `runInTeam` if a call needs several ranks, until rank 0 closes it or disappears.
+// `runRankWorker` starts the worker as a child process, so that the rank can still shut down cleanly if a model
+// crashes the worker.
 
 import type { ChildProcess } from "node:child_process";
 import { createRequire } from "node:module";

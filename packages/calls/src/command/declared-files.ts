@@ -1,6 +1,7 @@
-// Resolves and checks the files declared with `needs` and `makes`: paths, folders and globs with
-// placeholders. The check runs on the call's own host, because another host's NFS cache may hide a new file
-// for a minute.
+// A user can declare the files that each call reads (`needs`) and writes (`makes`): paths, folders and globs with
+// placeholders. `readDeclared` parses these options, `fillPatterns` fills them in for one call, and
+// `watchDeclaredFiles` checks the files before and after it. The check runs on the call's own host, because another
+// host's NFS cache may hide a new file for a minute.
 
 import { mkdirSync } from "node:fs";
 import { createRequire } from "node:module";

@@ -1,4 +1,5 @@
-// Notes a kill for memory or time in the log of a batch script's call, as slurmstepd does in that of a job.
+// When a batch script's call is killed for memory or time, its log should say so, as a SLURM job's log does. The
+// worker calls `recordScriptLog` before each attempt, and the coordinator calls `noteScriptKill` after a kill.
 //
 // If SLURM kills the whole job, the worker dies too, and only the run's coordinator learns why. It cannot
 // expand the log's name, which may contain the job's id or node. So each attempt records its log in the

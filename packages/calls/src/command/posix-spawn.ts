@@ -1,6 +1,7 @@
-// Starts programs with `posix_spawn`, called through koffi. On Linux, Node copies all its page tables for
-// each child process, which takes several milliseconds, and more in a large worker; `posix_spawn` takes
-// about one. Falls back to Node's `spawn` if koffi is missing or glibc is older than 2.29.
+// Starts programs with `posix_spawn`, called through koffi. On Linux, Node copies all its page tables for each
+// child process, which takes several milliseconds, and more in a large worker; `posix_spawn` takes about one. Falls
+// back to Node's `spawn` if koffi is missing or glibc is older than 2.29. Start at `loadSpawner`; `spawnWithLibc`
+// starts one program.
 import { existsSync, openSync, readSync } from "node:fs";
 import { Socket } from "node:net";
 import { constants } from "node:os";

@@ -1,5 +1,6 @@
-// Stops a program together with its descendants, which form one process group. A guard process stops the
-// group if the supervising thread or process dies.
+// A program's descendants must not outlive its call. `ProcessGroup` stops a program together with its descendants,
+// which form one process group. `GroupGuard` is a small shell process that stops the group if the supervising
+// thread or process dies.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { readdirSync } from "node:fs";

@@ -24,8 +24,10 @@ import { waitForTimeLimit, waitForWarning } from "./script-time.js";
 import { queryFileAppend } from "./slurm-queries.js";
 import type { ProgramEnd, ProgramStart, RunningProgram } from "./start-program.js";
 
+/** Whether this executor has already started a call in its job. */
 let isJobUsed = false;
 
+/** One attempt of a script's call. run-command.ts creates it, calls `start` and `watchTime`, and always `close`. */
 export class ScriptCall {
   readonly command: ReturnType<typeof prepareScript>;
   readonly #script: BatchScript;
@@ -96,6 +98,7 @@ export class ScriptCall {
     return isExhausted;
   }
 
+  /** Starts the script with its output going to its log files. It takes the place of the usual `StartProgram`. */
   readonly start = async (start: ProgramStart): Promise<RunningProgram> => {
     const { program, args, folder, env, onError } = start;
     const stdio = await this.#openFiles(start);
@@ -164,6 +167,7 @@ export class ScriptCall {
     ];
   }
 
+  /** Sends the signal of `--signal=B:…` to the script when it is due. */
   #scheduleWarning(send: (signal: string | number) => void): void {
     const { warning } = this.#script;
     if (!warning || !this.#job) return;

@@ -1,4 +1,6 @@
-// Counts the time of a batch script's call as SLURM counts that of a job.
+// Many calls of a batch script share one job, so the worker has to enforce each call's `--time`
+// (`waitForTimeLimit`) and `--signal` (`waitForWarning`) itself. It counts a call's time as SLURM counts that of a
+// job:
 //
 // - Time during which the job is suspended does not count.
 // - Whatever is added to the job's time limit is added to the call's, and so is the site's `OverTimeLimit`.

@@ -5,6 +5,7 @@ import type { CallUsage } from "@acme/runs";
 import { ProcessTree, processStat } from "@acme/runtime";
 import { programLimits } from "./command-errors.js";
 
+/** Belongs to one process. Call `start` and `stop` around each call; a Python process has many such pairs. */
 export class UsageMeter {
   readonly #tree: ProcessTree;
   #timer: NodeJS.Timeout | undefined;

@@ -63,13 +63,13 @@ export class AttemptLines {
     const { activity, process } = attempt;
     if (activity !== undefined) process?.add(activity);
     const gaps = [...(process?.gaps ?? activity?.gaps ?? [])];
-    const own = activity === undefined ? [] : [...activity.used, ...this.#namedSizes(activity)];
-    // A call that fails right after it has missed a file leaves no answer behind for later calls.
-    const last = own.findLast(([kind]) => kind === "path" || kind === "file");
-    const kept =
-      state === "failed" && last?.[2] === "absent" ? own.filter((one) => one !== last) : own;
+    const ownEntries = activity === undefined ? [] : [...activity.used, ...this.#namedSizes(activity)];
+    // If a call fails right after finding a file absent, later calls of the process do not inherit that absence.
+    const last = ownEntries.findLast(([kind]) => kind === "path" || kind === "file");
+    const cacheable =
+      state === "failed" && last?.[2] === "absent" ? ownEntries.filter((one) => one !== last) : ownEntries;
     const used = [
-      ...(process?.persistent.addCall(kept, this.#call.callArgs, attempt.caches) ?? own),
+      ...(process?.persistent.addCall(cacheable, this.#call.callArgs, attempt.caches) ?? ownEntries),
     ];
     const outputs = [
       ...(activity?.outputs ?? []),
@@ -87,7 +87,7 @@ export class AttemptLines {
     if (lists === undefined) gaps.push("a call used too many files");
     const hasProgram = session.rules.command !== undefined || !!activity?.executed.size;
     this.addLine(state, {
-      ...(hasProgram && own.some(([kind]) => kind === "path") && { ranPrograms: true }),
+      ...(hasProgram && ownEntries.some(([kind]) => kind === "path") && { ranPrograms: true }),
       ...(lists ?? { used: used.slice(0, session.rules.entriesPerCall) }),
       ...process?.takePersistent(session),
       outputs: lists === undefined ? outputs.slice(0, session.rules.entriesPerCall) : outputs,
@@ -121,6 +121,7 @@ export class AttemptLines {
     }
   }
 
+  /** Adds the files that a successful call has produced as dependencies, so that a rerun notices their loss. */
   #addProducts(
     attempt: Attempt,
     { used, outputs }: Lists,
@@ -152,6 +153,7 @@ export class AttemptLines {
     }
   }
 
+  /** Buffers a line with these fields. Empty lists are omitted, and so is a line without any other field. */
   addLine(state: AttemptLine["state"], fields: Partial<AttemptLine>): void {
     const entries = Object.entries(fields).filter(
       ([, value]) => !Array.isArray(value) || value.length > 0,

@@ -25,8 +25,9 @@ export interface CallEnd {
 }
 
 /**
- * Returns the outputs without which a result is doubtful: all of a call whose files are its only product, and
- * otherwise those that the call has used or returned. Libraries test the path of a figure before they save it.
+ * Returns the outputs without which a result is doubtful. If the call returns nothing, these are all files that it
+ * made. Otherwise they are those that it returned, tested or read. A test of a figure does not count, because
+ * libraries test that path before they save it.
  */
 export function essentialOutputs(outputs: readonly Output[], end: CallEnd): Dependency[] {
   const made = outputs.filter(

@@ -14,7 +14,7 @@ export interface QueueRules {
   readonly shared: readonly unknown[];
   readonly declared: (DeclaredFiles & { readonly folder: string }) | undefined;
   readonly watch: TaskWatch | undefined;
-  /** Returns the result stored by an earlier attempt, possibly as a promise, or undefined if there is none. */
+  /** Returns the result that an earlier attempt has stored, if any. It is looked up only once. */
   find(index: number): unknown;
   createContext(index: number): CurrentCall;
   /** Returns the time and the result bytes that the task has left. */
@@ -56,6 +56,7 @@ export class QueuedCall {
   }
 }
 
+/** The calls of one task. The task `select`s each in turn, and ends with `close`. Python uses `following` to batch. */
 export class CallQueue implements BatchSource {
   stop: BatchSource["stop"];
   wasCutShort = false;

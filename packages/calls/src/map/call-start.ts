@@ -25,15 +25,17 @@ import type { CallsReport } from "./calls-report.js";
 import type { CurrentCall } from "./current-call.js";
 import type { FilesSoFar } from "./unfinished-attempt.js";
 
+/** Created by `runAsStart` for one start. After `run`, it is ended with either `finish` or `stop`. */
 export class CallStart implements ContinuedCall {
   readonly warning: StartWarning;
   readonly #file: StartFile;
+  /** The earlier starts that this one continues. */
   readonly #series: readonly StartRecord[];
   readonly #isFirst: boolean;
   readonly #startMs = Date.now();
   readonly #task = runningTask();
   readonly #written = new Set<string>();
-  /** Rejected to end the call's part of this start, if its function will never return. */
+  /** Rejected if the function calls `process.exit` after the warning, so that `run` stops waiting for it. */
   readonly #abandoned = deferred<never>();
   #call: CurrentCall | undefined;
   #jobTime: JobTime | undefined;
@@ -92,11 +94,11 @@ export class CallStart implements ContinuedCall {
       clearInterval(timer);
       call.files?.unfinished.writeNow();
       this.#call = undefined;
-      this.#throwIfVoid();
+      this.#throwIfOutcomeInvalid();
     }
   }
 
-  #throwIfVoid(): void {
+  #throwIfOutcomeInvalid(): void {
     if (this.#staleError !== undefined) throw this.#staleError;
     if (this.warning.isGiven) this.#task?.reschedule?.();
   }
@@ -123,6 +125,7 @@ export class CallStart implements ContinuedCall {
     };
   }
 
+  /** Aborts the call if another start has taken over, and warns it if the job's time limit is near. */
   async #tick(): Promise<void> {
     if (Date.now() - this.#checkedMs >= startLimits.beatMs) {
       this.#checkedMs = Date.now();
@@ -137,6 +140,7 @@ export class CallStart implements ContinuedCall {
     this.#file.add({ jobTime });
   }
 
+  /** Adds newly written files to this start's record, and aborts the call if it has used outdated outputs. */
   noteFiles(soFar: FilesSoFar): void {
     const { isObserved, stale } = soFar;
     const written = soFar.written.filter((path) => !isLog(path) && !this.#written.has(path));

@@ -101,7 +101,10 @@ export class TaskWatch {
   }
 }
 
-/** Observes one attempt of a call. */
+/**
+ * Observes one attempt of a call. After `start`, a program's records arrive through `observeProgram` and Python's
+ * through `observe`; JavaScript's come from the recorder. It ends with `succeed`, `fail` or `withdraw`.
+ */
 export class CallWatch implements CallFiles {
   readonly #session: SessionWatch;
   readonly #call: WatchedCall;
@@ -160,7 +163,7 @@ export class CallWatch implements CallFiles {
     const activity = session.activityOf(records, (path) => isModule(path) || logs.has(path));
     const stale = this.#staleOutputsUsed(activity, watched);
     const declaresOutputs = this.#call.makes.length > 0;
-    return { activity, process: watched, stale, shownStale: this.#shown(stale), declaresOutputs };
+    return { activity, process: watched, stale, shownStale: this.#displayPaths(stale), declaresOutputs };
   }
 
   start(python?: object): void {
@@ -290,7 +293,7 @@ export class CallWatch implements CallFiles {
     const stale = this.#staleOutputsUsed(activity, process);
     this.#lines.record(attempt, stale.length === 0 ? "succeeded" : "failed", value, stale);
     const [first] = stale;
-    if (first !== undefined) throw new StaleOutputError(this.#shown(stale), first.reason);
+    if (first !== undefined) throw new StaleOutputError(this.#displayPaths(stale), first.reason);
     this.unfinished.remove();
   }
 
@@ -303,7 +306,7 @@ export class CallWatch implements CallFiles {
     ];
   }
 
-  #shown(outputs: readonly StaleOutput[]): string[] {
+  #displayPaths(outputs: readonly StaleOutput[]): string[] {
     const { cwd } = this.#session.rules;
     return outputs.map(({ path }) => (path.startsWith(`${cwd}/`) ? relative(cwd, path) : path));
   }

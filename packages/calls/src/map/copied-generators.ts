@@ -42,7 +42,10 @@ export function watchGenerators(
   };
 }
 
-/** A cache that has grown, a counter, and a variable or buffer that was blank are no generators. */
+/**
+ * Whether a state has changed as a random generator's does. A cache that has grown, a counter, and a variable or
+ * buffer that was blank do not count. With `counts`, a step of 1 counts too.
+ */
 function hasAdvanced(before: readonly number[], after: readonly number[], counts: boolean) {
   if (before.length !== after.length) return false;
   const changed = before.flatMap((one, at) =>

@@ -1,5 +1,6 @@
-// Provides the context of the running call, and captures its output as its log. Each async chain sees its
-// own context, even if a call that timed out keeps running alongside the next one.
+// Provides the context of the running call, and captures its output as its log. Each async chain sees its own
+// context, even if a call that timed out keeps running alongside the next one. `CurrentCall` is the context that
+// `getTaskContext()` returns, and `CallLog` writes its log.
 
 import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -218,6 +219,7 @@ export interface LogRules {
   readonly isShown: boolean;
 }
 
+/** The log of one attempt. It writes to a file or a pack, and keeps excerpts (`tail`, `shown`) for the report. */
 class CallLog {
   tail = "";
   shown = "";

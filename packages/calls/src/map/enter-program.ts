@@ -1,5 +1,6 @@
-// Gives an executor the working directory, variables, time zone and arguments of the program that sends it a
-// map. They stay until another map needs others, since modules keep what they have read of them.
+// A call should behave as it would in the user's program, the process that started the map. `enterProgram` gives an
+// executor that program's working directory, environment variables, time zone and arguments. They stay until
+// another map needs different ones, because loaded modules may have cached them.
 import { isMainThread } from "node:worker_threads";
 import { AcmeError } from "@acme/protocol";
 import { inheritedVariable, systemTimeZone } from "@acme/runtime";
@@ -60,7 +61,7 @@ export const programVariablesText = (): string =>
   changesText(holder[stateKey]?.changes ?? new Map());
 
 /**
- * Does nothing outside an executor.
+ * Applies the program's settings to this executor, once per map. Does nothing outside an executor.
  *
  * @throws the errors that move the task to a new executor, or to a child process
  */
@@ -97,5 +98,5 @@ function enter(program: SentProgram): void {
   Object.assign(state, { id: program.id, changes, args });
 }
 
-/** A worker that lacks the folder keeps its own. */
+/** Whether the executor must change to this folder. If the folder is missing on this host, it stays where it is. */
 const isAnotherFolder = (path: string): boolean => !isSameFile(path, ".") && existsNow(path);

@@ -1,5 +1,6 @@
-// The entry points through which a worker runs the calls of a map's task. Workers import this module by
-// reference, and it does not load the code that writes result files.
+// The entry points through which a worker runs the calls of a map's task. `returnResults` is the task of a map that
+// keeps its results in memory. It shares `runTaskCalls` with write-results.ts, which has the task that writes them
+// to files. Workers import this module by reference, and it does not load the code that writes result files.
 
 import { copyArrayData, type ResultLayout, ResultValueError, resultArrays } from "@acme/runs/write";
 import { exportsOf } from "@acme/serialize";

@@ -25,13 +25,14 @@ interface SessionState {
   readonly stale: StaleOutput[];
 }
 
+/** Lives as long as its process. The `add` methods collect; the `take` methods return what is not yet recorded. */
 export class ProcessWatch {
   readonly persistent: PersistentEntries;
   /** Later calls may use what an unobserved part has left in the process. */
   readonly gaps = new Set<ObservationGap>();
-  /** The folders of its function. */
+  /** The folders of the Python function's own code. */
   project: readonly string[] = [];
-  /** As in `Python 3.12.1`, until a line has recorded it. */
+  /** The interpreter's version, such as `Python 3.12.1`. It is removed once an attempt's line has recorded it. */
   readonly versions: string[] = [];
   /** The user's modules: Python's with their hashes unless they are stored, and those of JavaScript. */
   readonly modules = new Map<string, string | undefined>();
@@ -45,8 +46,8 @@ export class ProcessWatch {
   /** Files that were opened for update. They may still be open, so a later call may write to them. */
   readonly #openFiles = new Map<string, FileStats | undefined>();
   #sessions = new WeakMap<SessionWatch, SessionState>();
-  #version = 0;
-  readonly #recordedVersions = new WeakMap<SessionWatch, number>();
+  #changeCount = 0;
+  readonly #recordedChangeCounts = new WeakMap<SessionWatch, number>();
 
   constructor(cwd: string) {
     this.persistent = new PersistentEntries(cwd);
@@ -71,7 +72,7 @@ export class ProcessWatch {
     const isModule = ([, path]: Dependency) => /\.(?:[cm]?[jt]sx?|json)$/.test(path);
     this.#loadedModules.push(...loaded.filter(isModule));
     this.persistent.addImport(loaded.filter((one) => !isModule(one)));
-    if (variables.size + software.size + executed.size + loaded.length > 0) this.#version += 1;
+    if (variables.size + software.size + executed.size + loaded.length > 0) this.#changeCount += 1;
   }
 
   hasRead(variable: string): boolean {
@@ -80,7 +81,7 @@ export class ProcessWatch {
 
   addModule(path: string, sha256: string | undefined): void {
     this.modules.set(path, sha256);
-    this.#version += 1;
+    this.#changeCount += 1;
   }
 
   /** A process imports the modules anew for each map. */
@@ -103,8 +104,8 @@ export class ProcessWatch {
 
   /** Returns the entries for all calls of a session that its thread has not recorded yet. */
   takeCommon(session: SessionWatch): Dependency[] {
-    if (this.#recordedVersions.get(session) === this.#version) return [];
-    this.#recordedVersions.set(session, this.#version);
+    if (this.#recordedChangeCounts.get(session) === this.#changeCount) return [];
+    this.#recordedChangeCounts.set(session, this.#changeCount);
     return [
       ...session.newCommonEntries(this.#common),
       ...[...this.modules].flatMap(([path, sha256]) => session.newModuleEntry(path, sha256)),

@@ -15,16 +15,16 @@ interface Source {
 export class RunningRecords {
   /** For how long nothing is written, so that quick calls cost nothing. */
   quietMs: number = runningRecordLimits.quietMs;
-  readonly #write: (ofProcesses: readonly CallRecords[]) => boolean;
+  readonly #write: (processRecords: readonly CallRecords[]) => boolean;
   readonly #sources: Source[] = [];
   #recorder: NodeRecorder | undefined;
   #timer: NodeJS.Timeout | undefined;
   #startMs = 0;
   #spentMs = 0;
-  #hasNews = true;
+  #hasUnwritten = true;
 
   /** @param write - returns false if the call has not begun */
-  constructor(write: (ofProcesses: readonly CallRecords[]) => boolean) {
+  constructor(write: (processRecords: readonly CallRecords[]) => boolean) {
     this.#write = write;
   }
 
@@ -34,7 +34,7 @@ export class RunningRecords {
     this.#recorder = recorder;
     this.#timer = setInterval(() => this.#writeIfDue(), runningRecordLimits.tickMs).unref();
     recorder?.onRecord(() => {
-      this.#hasNews = true;
+      this.#hasUnwritten = true;
       this.#writeIfDue();
     });
   }
@@ -58,7 +58,7 @@ export class RunningRecords {
   writeNow(): void {
     const beforeMs = Date.now();
     // A full disk must not fail the call. The next tick tries again.
-    orElse(() => unrecorded(() => this.#writeNews()), undefined);
+    orElse(() => unrecorded(() => this.#writeUnwritten()), undefined);
     this.#spentMs += Date.now() - beforeMs;
   }
 
@@ -68,17 +68,17 @@ export class RunningRecords {
     if (ageMs >= this.quietMs && this.#spentMs <= allowedMs + allowedShare * ageMs) this.writeNow();
   }
 
-  #writeNews(): void {
+  #writeUnwritten(): void {
     for (const source of this.#sources) this.#read(source);
-    if (this.#hasNews)
-      this.#hasNews = !this.#write(this.#sources.flatMap(({ records }) => records ?? []));
+    if (this.#hasUnwritten)
+      this.#hasUnwritten = !this.#write(this.#sources.flatMap(({ records }) => records ?? []));
   }
 
-  /** Python erases its records when it answers, so fewer records than before are no news. */
+  /** Rereads a process's records. Python erases them when it answers, so a shorter text is ignored. */
   #read(source: Source): void {
     const records = source.read?.();
     if (records === undefined || records.text.length <= (source.records?.text.length ?? -1)) return;
     source.records = records;
-    this.#hasNews = true;
+    this.#hasUnwritten = true;
   }
 }

@@ -97,6 +97,7 @@ export class SessionWatch {
   /** The ids of the lists that are stored, by their hash. */
   readonly #listIds = new Map<string, string>();
   readonly #commonKeys = new Set<string>();
+  /** How many entries this thread may still store for calls that exceed `entriesPerCall`. */
   #reserve: number = observerLimits.spareEntries;
   #lines: ObservedLine[] = [];
 
@@ -106,7 +107,11 @@ export class SessionWatch {
     this.staleOutputs = new Map(rules.staleOutputs.map((one) => [one.path, one]));
   }
 
-  /** @param isModule - whether a path is a module, whose text tracebacks and loaders read */
+  /**
+   * Converts the raw records of a call or an import into its dependencies and outputs.
+   *
+   * @param isModule - whether a path is a module, whose text tracebacks and loaders read
+   */
   activityOf(
     records: CallRecords,
     isModule: (path: string) => boolean = () => false,

@@ -1,5 +1,5 @@
-// Records what a call has used and written while it still runs. If it is killed, a later attempt may continue
-// from its files, and then depends on what this one has read.
+// A killed call may leave files from which a later attempt continues. That attempt then depends on what the killed
+// one has read. So `UnfinishedAttempt` saves what a call has used and written so far, while it still runs.
 import { randomUUID } from "node:crypto";
 import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -28,13 +28,16 @@ export interface FilesSoFar {
   readonly stale: { readonly paths: string[]; readonly reason: string } | undefined;
 }
 
-/** The start of a call that continues from its checkpoints. */
+/** Receives the processes and files of a call that continues from its checkpoints. `CallStart` implements it. */
 interface Listener {
   addProcess(pid: number | undefined): () => void;
   noteFiles(soFar: FilesSoFar): void;
 }
 
-/** The line has a file of its own, which is replaced, because each version repeats the one before. */
+/**
+ * Records between `start` and `stop`; `remove` deletes the record after a success. The record is one line in a file
+ * of its own. That file is replaced each time, because each version includes the one before.
+ */
 export class UnfinishedAttempt {
   readonly #session: SessionWatch;
   readonly #id: number;
@@ -64,7 +67,7 @@ export class UnfinishedAttempt {
     this.#records.stop();
   }
 
-  /** Records from the call's first moment on, and tells of its processes and files. */
+  /** Reports the call's processes and files to the listener, and records without the usual initial delay. */
   reportTo(listener: Listener): void {
     this.#listener = listener;
     this.#records.quietMs = 0;

@@ -45,13 +45,13 @@ export function variableChanges(
   program: ProgramVariables,
   worker: WorkerVariables,
 ): VariableChanges {
-  const wanted = wantedValue(worker);
+  const wanted = valueChooser(worker);
   const changes = new Map<string, string | undefined>();
   for (const name of Object.keys({ ...worker.variables, ...program.variables })) {
-    const own = worker.variables[name];
-    if (!isProgramsVariable(name) || program.variables[name] === own) continue;
-    const value = wanted(name, program.variables[name], own);
-    if (value !== own) changes.set(name, value);
+    const workerValue = worker.variables[name];
+    if (!isProgramsVariable(name) || program.variables[name] === workerValue) continue;
+    const value = wanted(name, program.variables[name], workerValue);
+    if (value !== workerValue) changes.set(name, value);
   }
   // A node's own zone need not be that of the program's machine.
   const isUnset = (changes.has("TZ") ? changes.get("TZ") : worker.variables.TZ) === undefined;
@@ -63,7 +63,8 @@ export function variableChanges(
 
 type Value = string | undefined;
 
-function wantedValue({ inherited, variables }: WorkerVariables) {
+/** Returns a function that chooses a variable's value, given the program's (`value`) and the worker's (`own`). */
+function valueChooser({ inherited, variables }: WorkerVariables) {
   const wasInherited = inherited === "" ? undefined : readInherited(inherited);
   const isFresh = isFreshJob(variables);
   return (name: string, value: Value, own: Value): Value => {
@@ -80,7 +81,7 @@ function wantedValue({ inherited, variables }: WorkerVariables) {
 
 /** Puts the program's further folders ahead of a search path that a prologue has extended. */
 function withFoldersOf(programPath: Value, workerPath: string): string {
-  const own = workerPath.split(":");
-  const added = programPath?.split(":").filter((folder) => !own.includes(folder)) ?? [];
-  return [...added, ...own].join(":");
+  const workerFolders = workerPath.split(":");
+  const added = programPath?.split(":").filter((folder) => !workerFolders.includes(folder)) ?? [];
+  return [...added, ...workerFolders].join(":");
 }

@@ -1,5 +1,7 @@
-// Turns the records of one call into its dependencies and outputs. The preloaded library and the hooks of Python
-// and JavaScript all write the same records, so the rules are the same for every language.
+// Turns the file accesses that were recorded during one call into its dependencies and outputs, from which a rerun
+// tells whether the result is outdated. Start at `fileActivity`. The preloaded library and the hooks of Python and
+// JavaScript all write the same records, so the rules are the same for every language. Each kind of record is a
+// letter, such as R for a read; `RecordKind` in record-file.ts lists them.
 
 import { readlinkSync, realpathSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
@@ -64,6 +66,7 @@ export interface ActivityRules {
   isExcluded(path: string): boolean;
 }
 
+/** The phrase for each reason of a G record. It follows the name of what could not be observed. */
 const gapReasons: Readonly<Record<string, string>> = {
   launcher: "starts programs elsewhere",
   static: "is statically linked",
@@ -91,12 +94,13 @@ const isLibraryProbe = ({ path }: FileRecord): boolean => basename(path) === "ld
 const scriptName = /\.(?:r|py|sh|bash|m|jl|pl|pm|rb|[cm]?[jt]s|awk|do|lua|tcl|jar|class)$/i;
 
 export function fileActivity(text: string, rules: ActivityRules): FileActivity {
-  return new Reducer(rules).reduce(text);
+  return new ActivityBuilder(rules).reduce(text);
 }
 
-class Reducer {
+/** Used once: `reduce` passes each record to `#add`, and then builds the entries from what has been collected. */
+class ActivityBuilder {
   readonly #rules: ActivityRules;
-  readonly #uses = new PathUses((paths) => paths.find((one) => this.#counts(one)));
+  readonly #uses = new PathUses((paths) => paths.find((one) => this.#isTracked(one)));
   readonly #gaps = new Set<ObservationGap>();
   readonly #variables = new Set<string>();
   readonly #software = new Set<string>();
@@ -152,7 +156,7 @@ class Reducer {
     };
   }
 
-  #counts(path: string): boolean {
+  #isTracked(path: string): boolean {
     if (!this.#rules.userFiles.has(path) || this.#rules.isExcluded(path)) return false;
     // In a checkout, acme's own Python programs are not below `node_modules`.
     if (path.endsWith(".py") && acmePackageOf(path)?.endsWith("/python")) return false;
@@ -221,7 +225,7 @@ class Reducer {
     }
     // Python reads only the bytecode, once it has seen that the source is no newer.
     const source = `${folder}/${name}.py`;
-    if (!this.#counts(source)) return;
+    if (!this.#isTracked(source)) return;
     const stats = this.#uses.byPath.get(source)?.test?.stats ?? statOf(source);
     if (stats !== undefined) this.#uses.add({ kind: "R", path: source, otherPath: "", stats });
   }
@@ -294,7 +298,7 @@ class Reducer {
     return entries;
   }
 
-  #isOwn(path: string): boolean {
+  #isWrittenByCall(path: string): boolean {
     return this.#uses.byPath.get(path)?.written !== undefined;
   }
 
@@ -311,7 +315,7 @@ class Reducer {
     });
     for (const folder of new Set([...this.#listed.keys(), ...this.#listedDirectly.keys()])) {
       const isForGlob = globbed.has(folder) && !this.#listedDirectly.has(folder);
-      if (!isForGlob && counts(folder) && !this.#isOwn(folder))
+      if (!isForGlob && counts(folder) && !this.#isWrittenByCall(folder))
         entries.push(["listing", folder, namesIn(folder)]);
     }
     return entries;
@@ -321,7 +325,7 @@ class Reducer {
     return [...this.#measured].flatMap(([path, bytes]): Dependency[] => {
       const { read, written } = this.#uses.byPath.get(path) ?? {};
       const isOnlyMeasured = (read ?? written) === undefined && !isIncidental(path);
-      return isOnlyMeasured && this.#counts(path) ? [["size", path, `${bytes}`]] : [];
+      return isOnlyMeasured && this.#isTracked(path) ? [["size", path, `${bytes}`]] : [];
     });
   }
 
@@ -330,14 +334,14 @@ class Reducer {
     return [...this.#runReads].flatMap(([text, state]): Dependency[] => {
       const { folder, name } = parseRead(text);
       const container = `${folder}/${name}.h5`;
-      const isInput = this.#counts(container) && !this.#isOwn(container) && !this.#isOwn(folder);
+      const isInput = this.#isTracked(container) && !this.#isWrittenByCall(container) && !this.#isWrittenByCall(folder);
       return isInput ? [["result", text, state]] : [];
     });
   }
 
   #linkEntries(): Dependency[] {
     return [...this.#links].flatMap(([path, target]): Dependency[] =>
-      this.#counts(path) && !this.#isOwn(path) ? [["link", path, target]] : [],
+      this.#isTracked(path) && !this.#isWrittenByCall(path) ? [["link", path, target]] : [],
     );
   }
 }

@@ -1,4 +1,5 @@
-// The folders in which systems, installations and tools keep their own files. `user-files.ts` applies them.
+// Files that belong to the system, to installed software or to a cache must not count as a call's inputs. This file
+// only lists the folders, names and variables that identify them; `user-files.ts` applies the lists.
 
 export const systemFolders = [
   ...[

@@ -1,4 +1,5 @@
-// Finds out from the stack on whose behalf a hooked function was called.
+// Only the file and variable accesses of the user's code and its packages are dependencies of a call, not those of
+// Node or acme. `callerFinder` returns a function with which a hook finds out from the stack who called it.
 import { fileURLToPath } from "node:url";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { nodeObserverLimits } from "../limits.js";

@@ -1,9 +1,13 @@
-// Records whether JavaScript code reads the command line, or depends on the time zone.
+// A result may depend on the program's command line or on the time zone, and is then outdated when they change.
+// `hookArguments` and `hookTimeZone` record whether a call's JavaScript code uses them.
 import { contextNames } from "@acme/runs/write";
 import { type AnyFunction, type HookContext, intercept } from "./node-intercept.js";
 import { keepCloneable } from "./node-variables.js";
 
-/** Many other packages look for a flag such as `--no-color`, which changes no result. */
+/**
+ * Packages whose reads of `process.argv` count. Others mostly look for a flag such as `--no-color`, which changes
+ * no result.
+ */
 const parsers = [
   ...[
     "commander",

@@ -1,6 +1,7 @@
 // Translates a JavaScript function's file operations (open, list, copy, remove and so on) into records of what it
 // used. The hooks on `fs` call `FileUses` before each operation. Reads are recorded at once, with the version that
-// the file has then. Changes are returned, because they count only if the operation succeeds.
+// the file has then. Changes are returned, because they count only if the operation succeeds. record-file.ts lists
+// the letters of `kind`.
 import { constants, realpathSync, type Stats } from "node:fs";
 import { dirname } from "node:path";
 import { entriesIn, statNow, tryLstat } from "@acme/runtime/files";

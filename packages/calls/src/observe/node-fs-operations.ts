@@ -1,5 +1,6 @@
-// Says for each operation of `fs` what its arguments mean. The synchronous, callback and promise forms of
-// an operation share one entry.
+// The table from which node-fs.ts hooks `fs`. For each operation, `fsOperations` has a function that takes its
+// arguments, records the paths that it will read, and returns the changes that it will make. The synchronous,
+// callback and promise forms of an operation share one entry. record-file.ts lists the letters of `kind`.
 import { readlinkSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { tryLstat } from "@acme/runtime/files";
@@ -73,11 +74,12 @@ interface Tools {
   pathOf(value: unknown): string;
 }
 
+/** The operations that only test, list or resolve paths. */
 function lookups({ recording, uses, pathOf }: Tools, context: HookContext) {
   const watchStats = statsWatcher(context);
   const test: Operation = ([path]) => void uses.test(pathOf(path));
-  const stat: Operation = ([given]) => {
-    const path = pathOf(given);
+  const stat: Operation = ([pathArg]) => {
+    const path = pathOf(pathArg);
     const version = uses.test(path);
     return version && ((stats) => watchStats(stats, path, version));
   };
@@ -86,8 +88,8 @@ function lookups({ recording, uses, pathOf }: Tools, context: HookContext) {
   return {
     ...{ access: test, exists: test, stat, lstat: stat, readdir: list, opendir: list },
     realpath: ([path]) => void uses.resolve(pathOf(path)),
-    readlink([given]) {
-      const path = pathOf(given);
+    readlink([pathArg]) {
+      const path = pathOf(pathArg);
       if (isInstalled(path)) return;
       if (!tryLstat(path)?.isSymbolicLink()) uses.test(path);
       else recording.add({ kind: "K", path, second: readlinkSync(path) });
@@ -99,6 +101,7 @@ function lookups({ recording, uses, pathOf }: Tools, context: HookContext) {
   } satisfies Record<string, (args: unknown[]) => unknown> as Record<string, Operation>;
 }
 
+/** The operations that create, copy, move or remove paths. */
 function changes(tools: Tools): Record<string, Operation> {
   const { recording, uses, pathOf } = tools;
   const copy: Operation = ([from, to]) => {

@@ -1,4 +1,6 @@
-// Hooks the functions of `fs` in all their forms, without changing their results or errors.
+// Records which files a call's JavaScript code uses. `hookFs` wraps the functions of `fs` in all their forms
+// (synchronous, callback, promise and stream), without changing their results or errors. node-fs-operations.ts says
+// what to record for each.
 
 import type { EventEmitter } from "node:events";
 import fs from "node:fs";

@@ -1,4 +1,5 @@
-// Records the child processes and threads that the user's code starts, since their files are not observed.
+// acme cannot see the files that a JavaScript call's child processes and threads use. So `hookGaps` records each
+// one that the user's code starts as a "gap": a reason why the call's list of dependencies may be incomplete.
 import childProcess from "node:child_process";
 import { resolve } from "node:path";
 import workerThreads from "node:worker_threads";

@@ -1,5 +1,6 @@
-// Installs the hooks that observe JavaScript functions in an executor. A map with a run folder does so
-// before its function is loaded, so that the hooks also see what modules do while they are loaded.
+// To tell later whether a result is outdated, acme records the files, variables and modules that a JavaScript
+// function uses. `observeExecutor` installs the hooks for this, from the other `node-*.ts` files. A map with a run
+// folder calls it before its function is loaded, so that the hooks also see what modules do while they are loaded.
 import { syncBuiltinESMExports } from "node:module";
 import { listenToReads } from "@acme/runs/write";
 import { runningTask } from "@acme/runtime/task";

@@ -1,4 +1,5 @@
-// Replaces a function of Node with one that a hook controls.
+// `intercept` wraps a function of Node, such as `fs.readFile`, so that acme can record how a call uses it. All
+// hooks that node-hooks.ts installs are built on it.
 import type { FindCaller } from "./node-callers.js";
 import type { Recording } from "./node-recording.js";
 
@@ -10,7 +11,11 @@ export interface HookContext {
 
 export type AnyFunction = (...args: unknown[]) => unknown;
 
-/** @param proceed - calls the original with `args`, whose items the hook may replace first */
+/**
+ * Runs in place of the original. `trap` is the running wrapper, which `findCaller` needs to skip its frames.
+ *
+ * @param proceed - calls the original with `args`, whose items the hook may replace first
+ */
 export type Interceptor = (
   args: unknown[],
   proceed: () => unknown,

@@ -1,4 +1,6 @@
-// Records the user's modules, the installed packages and the native code that an executor loads, each once.
+// A JavaScript result is outdated when code that it used has changed. `LoadedModules` records the user's modules,
+// the installed packages and the native addons that an executor loads, each once. An addon is recorded as a gap,
+// because the files that it opens cannot be observed.
 import { existsSync, realpathSync } from "node:fs";
 import { createRequire } from "node:module";
 import { extname } from "node:path";

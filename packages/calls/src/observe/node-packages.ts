@@ -18,6 +18,7 @@ interface Package {
   /** The first of its files that was seen. */
   readonly file: string;
   isUsers: boolean;
+  /** Whether its dependencies have been added to those of acme. */
   hasDeclared: boolean;
 }
 
@@ -37,12 +38,13 @@ export function acmePackageOf(file: string): string | undefined {
 /** These compile TypeScript, so whatever they read or start is on acme's behalf. */
 const compilers = new Set(["tsx", "esbuild", "get-tsconfig"]);
 
+/** The packages that one executor has loaded. Pass each loaded file to `addFile`, and ask `ownerOf`. */
 export class Packages {
   readonly #onUse: (file: string, name: string) => void;
   readonly #byFolder = new Map<string, Package>();
   readonly #byFile = new Map<string, Package | undefined>();
   /** The names that acme's side and the user's side depend on. */
-  readonly #ownNames = new Set(compilers);
+  readonly #acmeNames = new Set(compilers);
   readonly #usersNames = new Set<string>();
 
   /** @param onUse - called once for each package that turns out to be the user's */
@@ -56,7 +58,7 @@ export class Packages {
     const found = this.#packageOf(file);
     if (found === undefined) return "user";
     if (found.name.startsWith("@acme/") || compilers.has(found.name)) return "acme";
-    return found.isUsers || !this.#ownNames.has(found.name) ? "package" : "borrowed";
+    return found.isUsers || !this.#acmeNames.has(found.name) ? "package" : "borrowed";
   }
 
   /** @param parent - the module that has asked for the file, if it is known */
@@ -65,12 +67,12 @@ export class Packages {
     if (found === undefined || found.isUsers) return;
     const asker = parent === undefined ? undefined : this.ownerOf(parent);
     // The parent may have been loaded before the hooks were installed.
-    if (asker === "acme" || asker === "borrowed") this.#declare(this.#packageOf(parent as string));
+    if (asker === "acme" || asker === "borrowed") this.#addAcmeDependencies(this.#packageOf(parent as string));
     const isAsked = asker === "user" || asker === "package" || this.#usersNames.has(found.name);
     // acme imports tsx as the user's module would.
     const isAlwaysOwn = found.name === "tsx" || found.name.startsWith("@acme/");
-    if (!isAlwaysOwn && (isAsked || !this.#ownNames.has(found.name))) this.#use(found);
-    else this.#declare(found);
+    if (!isAlwaysOwn && (isAsked || !this.#acmeNames.has(found.name))) this.#markAsUsers(found);
+    else this.#addAcmeDependencies(found);
   }
 
   /** Notes that the user's side depends on a package of this name. */
@@ -82,7 +84,7 @@ export class Packages {
     }
   }
 
-  #use(found: Package): void {
+  #markAsUsers(found: Package): void {
     found.isUsers = true;
     this.#onUse(found.file, found.name);
     const { dependencies, optionalDependencies } = manifestIn(found.folder);
@@ -90,12 +92,12 @@ export class Packages {
     for (const name of names) this.addUsersName(name);
   }
 
-  #declare(own: Package | undefined): void {
+  #addAcmeDependencies(own: Package | undefined): void {
     if (own === undefined || own.hasDeclared) return;
     own.hasDeclared = true;
     const { dependencies, optionalDependencies, peerDependencies } = manifestIn(own.folder);
     const names = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
-    for (const name of names) this.#ownNames.add(name);
+    for (const name of names) this.#acmeNames.add(name);
   }
 
   #packageOf(file: string): Package | undefined {

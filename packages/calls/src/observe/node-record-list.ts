@@ -1,5 +1,6 @@
-// Collects records as text, in the format that the C library writes for programs. It drops repeats, but
-// keeps the first read of a path after each change to it.
+// `RecordList` collects the file accesses of JavaScript code as text, in the format that `native/observe.c` writes
+// for programs, so that one parser reads both. It drops repeats, but keeps the first read of a path after each
+// change to it. record-file.ts lists the letters of `kind`.
 import type { Stats } from "node:fs";
 
 export type Version = Pick<Stats, "size" | "mtimeMs" | "ino" | "ctimeMs" | "dev">;
@@ -14,17 +15,18 @@ export interface NodeRecord {
   readonly movesFolder?: boolean | undefined;
 }
 
+/** The kinds of record that change a path. */
 const changeKinds = "WAUDMF";
 
 export class RecordList {
   text = "";
-  readonly #mostChars: number;
+  readonly #maxChars: number;
   /** For each path, its latest change and the kinds of record since. */
   readonly #kinds = new Map<string, string[]>();
   readonly #lastMarks = new Map<string, string>();
 
-  constructor(mostChars: number) {
-    this.#mostChars = mostChars;
+  constructor(maxChars: number) {
+    this.#maxChars = maxChars;
   }
 
   has(kind: string, path: string): boolean {
@@ -32,7 +34,7 @@ export class RecordList {
   }
 
   add({ kind, path, version, second = "", movesFolder }: NodeRecord): void {
-    if (this.text.length > this.#mostChars) return;
+    if (this.text.length > this.#maxChars) return;
     if (movesFolder) this.#kinds.clear();
     if (kind === "H") {
       this.#addMark({ kind, path, version, second });
@@ -54,7 +56,7 @@ export class RecordList {
 
   #append({ kind, path, version, second }: NodeRecord): void {
     this.text += `${kind}${version ? versionText(version) : ""}\0${path}\0${second}\0`;
-    if (this.text.length > this.#mostChars) this.text += "G records\0node\0\0";
+    if (this.text.length > this.#maxChars) this.text += "G records\0node\0\0";
   }
 }
 

@@ -1,5 +1,6 @@
-// Gives access to the records of what JavaScript functions use in an executor. It loads none of the hooks
-// that make them, so executors that run only programs or Python functions pay nothing.
+// While a JavaScript function runs, hooks record the files, variables and modules that it uses. The code that runs
+// calls reaches these records through `nodeRecorder()`. This file loads none of the hooks (see node-hooks.ts), so
+// executors that run only programs or Python functions pay nothing.
 import type { OverwriteLogs } from "./overwrites/overwrite-log.js";
 
 /**

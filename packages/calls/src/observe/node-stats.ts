@@ -1,5 +1,6 @@
-// Records when code asks a result of `stat` for a file's size or age. It uses accessors, because a proxy
-// could not be cloned or returned from a call.
+// A call that only tests a file does not depend on its size or age, but one that reads `stats.size` or
+// `stats.mtimeMs` does. `statsWatcher` returns a function that makes a result of `stat` record such reads (kinds S
+// and Y). It uses accessors, because a proxy could not be cloned or returned from a call.
 import { inspect } from "node:util";
 import type { HookContext } from "./node-intercept.js";
 import type { Version } from "./node-record-list.js";

@@ -1,4 +1,5 @@
-// Records which environment variables the user's own code reads, through a proxy in place of `process.env`.
+// A result is outdated when an environment variable that its call read has changed. `hookVariables` records which
+// variables the user's own code reads, through a proxy in place of `process.env`.
 //
 // Copying or enumerating the environment is no read. It shows as a request for all names, followed by
 // requests for their descriptors and values in exactly that order.
@@ -10,6 +11,10 @@ import { type AnyFunction, type HookContext, intercept } from "./node-intercept.
 const isProtocol = (name: string): boolean =>
   name === "toJSON" || name === "then" || name in Object.prototype;
 
+/**
+ * Decides which of the proxy's accesses are reads by the user's code. A period is one call, or the time between
+ * two.
+ */
 class VariableReads {
   /** The names that code in this executor has set or deleted. */
   readonly changed = new Set<string | symbol>();

@@ -1,4 +1,6 @@
-// Follows the records of one call in order, and finds what it has done with each path.
+// Finds the net effect of one call on each path, so that file-activity.ts can tell inputs from outputs. Pass the
+// call's records to `PathUses.add` in order, call `finish`, and read `byPath`. record-file.ts lists the letters of
+// `kind`.
 //
 // - A file that the call made before it read it is not among its reads.
 // - A file that it read and then changed or removed is `updated`.

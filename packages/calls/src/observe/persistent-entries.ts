@@ -109,7 +109,7 @@ export class PersistentEntries {
   /** The arguments that all calls of the current map have. */
   #sharedTexts: InputTexts = new Set();
   /** Like `#unconfirmed`, for the files that the last map's shared arguments have named. */
-  #ofLastMap: NamedFile[] = [];
+  #unconfirmedFromLastMap: NamedFile[] = [];
   readonly #filesByCache = new Map<number, CachedFiles>();
 
   constructor(cwd: string) {
@@ -126,12 +126,12 @@ export class PersistentEntries {
       const added = this.#namedFile(file.read, former).values;
       if (added.every((text) => file.values.includes(text))) continue;
       file.values = [...new Set([...file.values, ...added])];
-      this.#ofLastMap.push(file);
+      this.#unconfirmedFromLastMap.push(file);
     }
     this.#persistentKeys.clear();
     for (const read of this.entries.splice(0)) {
       const file = this.#namedFile(read, former);
-      if (this.#indexFile(file)) this.#ofLastMap.push(file);
+      if (this.#indexFile(file)) this.#unconfirmedFromLastMap.push(file);
       else this.addImport([read]);
     }
     for (const cache of this.#filesByCache.values()) cache.pending = new Set(cache.all.keys());
@@ -166,12 +166,12 @@ export class PersistentEntries {
     const knownKeys = new Set(earlierMatches.map(({ read }) => JSON.stringify(read)));
     const ownMatches = earlierMatches.filter(({ values }) => values.some((one) => texts.has(one)));
     const sharedFiles = this.#findCoincidences([...files, ...ownMatches], texts);
-    if (this.#ofLastMap.length > 0) {
+    if (this.#unconfirmedFromLastMap.length > 0) {
       const named = [
         ...openedFiles.map((read) => this.#namedFile(read, allTexts)),
         ...earlierMatches,
       ];
-      sharedFiles.push(...withoutCounterpart(this.#ofLastMap.splice(0), named));
+      sharedFiles.push(...withoutCounterpart(this.#unconfirmedFromLastMap.splice(0), named));
     }
     for (const file of files.filter(({ read }) => !knownKeys.has(JSON.stringify(read)))) {
       if (!this.#indexFile(file)) sharedFiles.push(file);

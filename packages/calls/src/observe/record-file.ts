@@ -1,5 +1,6 @@
-// The temporary file to which the processes of one call append their records, and the format of those. The
-// header of `native/observe.c` describes the kinds of records.
+// The processes of an observed call append a record to a temporary file whenever they use a path. `RecordFile`
+// creates, reads and deletes that file, and `parseRecords` parses its text. The header of `native/observe.c`
+// describes the format.
 import { randomUUID } from "node:crypto";
 import {
   closeSync,
@@ -19,30 +20,30 @@ import type { OverwriteLogs } from "./overwrites/overwrite-log.js";
 export type FileStats = Readonly<Record<"size" | "mtimeMs" | "ino" | "ctimeMs" | "dev", number>>;
 
 type RecordKind =
-  | "R"
-  | "U"
-  | "X"
-  | "C"
-  | "T"
-  | "L"
-  | "S"
-  | "Y"
-  | "Z"
-  | "W"
-  | "A"
-  | "D"
-  | "M"
-  | "F"
-  | "N"
-  | "P"
-  | "Q"
-  | "K"
-  | "J"
-  | "V"
-  | "I"
-  | "O"
-  | "H"
-  | "G";
+  | "R" // read
+  | "U" // opened to read and write
+  | "X" // executed
+  | "C" // loaded as code
+  | "T" // tested and found
+  | "L" // listed
+  | "S" // asked for its size
+  | "Y" // asked for its age
+  | "Z" // measured by a tree walk
+  | "W" // created, truncated or opened only to write
+  | "A" // opened to append
+  | "D" // removed
+  | "M" // renamed from `otherPath`
+  | "F" // created as a folder
+  | "N" // not found
+  | "P" // expanded as a glob pattern
+  | "Q" // listed by Python, not for a glob
+  | "K" // read as a link
+  | "J" // resolved to `otherPath`
+  | "V" // an environment variable that was read
+  | "I" // used as installed software
+  | "O" // a part of another run that was read
+  | "H" // a mark in an overwrite log
+  | "G"; // a gap: something that is not fully observed
 
 export interface FileRecord {
   readonly kind: RecordKind;

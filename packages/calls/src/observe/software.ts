@@ -1,5 +1,6 @@
-// Finds the installed package or program that a file belongs to, and reads its version. Workers and plans use
-// the same functions, so a difference between their answers means another installation.
+// A run records the installed software that its calls used, to notice when that changes. `softwareOf` finds the
+// package or program that a file belongs to, and `softwareVersion` reads its version. Workers and plans use the
+// same functions, so a difference between their answers means another installation.
 import { hash } from "node:crypto";
 import { closeSync, openSync, readFileSync, readlinkSync, readSync, realpathSync } from "node:fs";
 import { basename, delimiter, dirname, join } from "node:path";
@@ -77,6 +78,7 @@ function moduleHash(folder: string): string {
   return `#${hash("sha256", JSON.stringify([names, link, defaults])).slice(0, 16)}`;
 }
 
+/** The cached contents of a Python `site-packages` folder. */
 interface Site {
   readonly changedMs: number;
   /** The folders of metadata, by the normalized name of their distribution. */

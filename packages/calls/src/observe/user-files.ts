@@ -1,5 +1,6 @@
-// The one classifier of paths, for every language: whether a file is the user's code or data, or belongs to the
-// system, to installed software, to a cache or to a temporary folder.
+// Only the user's own code and data count as a call's inputs and outputs. `UserFiles` tells them, for every
+// language, from files of the system, of installed software, of a cache or of a temporary folder. Start at `has`;
+// `#placeOf` does the classification.
 //
 // In doubt a file is the user's, which at worst causes a recomputation.
 import { existsSync, realpathSync } from "node:fs";
@@ -50,7 +51,7 @@ const installations: readonly Installation[] = [
   },
 ];
 
-const isForeign = (path: string): boolean =>
+const isOwnedByAnotherUser = (path: string): boolean =>
   (statOf(path)?.uid ?? process.getuid?.()) !== process.getuid?.();
 
 /** Returns each folder with and without links, and with a final slash. */
@@ -135,7 +136,11 @@ export class UserFiles {
     this.#searchPath = toPathPrefixes(pathsFromEnv(["PATH"]));
   }
 
-  /** @param path - absolute, without `.` and `..`. A folder's content is asked for with a final slash */
+  /**
+   * Whether the file is the user's.
+   *
+   * @param path - absolute, without `.` and `..`. A folder's content is asked for with a final slash
+   */
   has(path: string): boolean {
     const place = this.#placeOf(path);
     return place === "user" || place === "temporary";
@@ -185,7 +190,7 @@ export class UserFiles {
     const place = this.#placeOf(path);
     if (place !== "user" || !isExecuted) return place === "installed";
     return (
-      this.#searchPath.includes(`${dirname(path)}/`) && !this.#isInProject(path) && isForeign(path)
+      this.#searchPath.includes(`${dirname(path)}/`) && !this.#isInProject(path) && isOwnedByAnotherUser(path)
     );
   }
 
@@ -228,7 +233,7 @@ export class UserFiles {
   /** A shared library in the user's own folder may be one that the user develops. */
   #isInstalledLibrary(folder: string, name: string): boolean {
     const isLibrary = /\.so(?:\.|$)/.test(name) && /\/lib(?:64)?\//.test(folder);
-    return isLibrary && !this.#isInProject(folder) && isForeign(folder);
+    return isLibrary && !this.#isInProject(folder) && isOwnedByAnotherUser(folder);
   }
 
   #isInProject(path: string): boolean {

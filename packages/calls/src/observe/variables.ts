@@ -15,6 +15,7 @@ const foreignVariables = [
   /^(?:PS[1-4]|PROMPT_COMMAND|LS_COLORS|LOADEDMODULES|MODULESHOME)$/,
 ];
 
+/** Whether a change of this variable can outdate a result. */
 export const isUsersVariable = (name: string): boolean =>
   !foreignVariables.some((pattern) => pattern.test(name));
 

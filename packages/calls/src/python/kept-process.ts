@@ -1,5 +1,6 @@
-// Decides, as far as the worker can see, whether a Python process that has served one map may serve the next.
-// The process itself checks its packages, settings and modules; see `reuse.py`.
+// Starting Python and importing packages is slow, so a process that has served one map is kept for the next if that
+// is safe. `KeptProcess` decides this as far as the worker can see, and `KeptReads` tracks the files that the
+// process may have cached. The process itself checks its packages, settings and modules; see `reuse.py`.
 import { readlinkSync } from "node:fs";
 import { resolve } from "node:path";
 import type { CallProcess, ServedFunction } from "@acme/python";
@@ -16,7 +17,10 @@ import { UserFiles } from "../observe/user-files.js";
 import type { ObservedFiles } from "../task-context.js";
 import { anyCode, callMemoryBytes, type PythonSpec } from "./python-spec.js";
 
-/** Takes a process from one map to the next. Its methods return why the process must be replaced, if it must. */
+/**
+ * Takes a process from one map to the next: `beginMap`, then `unload` when the map ends, and `reset` before the
+ * next. The last two return why the process must be replaced, or undefined if it can stay.
+ */
 export class KeptProcess {
   readonly reads: KeptReads;
   readonly #python: CallProcess;
@@ -45,7 +49,10 @@ export class KeptProcess {
     this.#unloading = undefined;
   }
 
-  /** Whether a file has changed that it may have cached. The program of a growing map goes on between calls. */
+  /**
+   * Whether a file that the process may have cached has changed. The user's program keeps running during a growing
+   * map, so this is checked once for each round of submitted calls.
+   */
   isOutdatedIn(round: number): boolean {
     if (round <= this.#checkedRound) return false;
     this.#checkedRound = round;
@@ -68,7 +75,7 @@ export class KeptProcess {
       return `not all its files were observed (${gap})`;
     // Finalizers run now, and get as long as they would at the exit.
     const timer = setTimeout(() => this.#python.kill(), this.#graceMs);
-    const reason = await this.#ask(this.#python.unload(), this.#spec);
+    const reason = await this.#awaitAnswer(this.#python.unload(), this.#spec);
     clearTimeout(timer);
     return reason ?? this.#memoryBlocker(this.#spec);
   }
@@ -82,11 +89,11 @@ export class KeptProcess {
       (await this.unload()) ??
       this.#memoryBlocker(next) ??
       this.reads.reuseBlocker() ??
-      (await this.#ask(this.#python.reset(next.served), next))
+      (await this.#awaitAnswer(this.#python.reset(next.served), next))
     );
   }
 
-  async #ask(
+  async #awaitAnswer(
     answer: Promise<string | undefined>,
     { served }: PythonSpec,
   ): Promise<string | undefined> {

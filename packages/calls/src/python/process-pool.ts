@@ -50,24 +50,24 @@ export function withProcess<T>(
   return result;
 }
 
-async function findProcess(given: PythonSpec, context: ProgramContext): Promise<SlotProcess> {
+async function findProcess(requested: PythonSpec, context: ProgramContext): Promise<SlotProcess> {
   const startMs = performance.now();
   // Wait for the previous process to release its memory, GPU and open files.
-  await thread.exits.get(given.id);
-  if (context.cannotRepeat && given.reuse !== anyCode) unrepeatableCode = codeOf(given);
-  const isUnrepeatable = unrepeatableCode !== undefined && unrepeatableCode === codeOf(given);
+  await thread.exits.get(requested.id);
+  if (context.cannotRepeat && requested.reuse !== anyCode) unrepeatableCode = codeOf(requested);
+  const isUnrepeatable = unrepeatableCode !== undefined && unrepeatableCode === codeOf(requested);
   // Outside a worker, nothing tells a process that its map has ended.
-  const isOutside = runningTask() === undefined && given.reuse !== anyCode;
-  const spec = isUnrepeatable || isOutside ? { ...given, reuse: undefined } : given;
+  const isOutside = runningTask() === undefined && requested.reuse !== anyCode;
+  const spec = isUnrepeatable || isOutside ? { ...requested, reuse: undefined } : requested;
   const kept = await takeOver(spec, context, startMs);
   if (kept !== undefined) return kept;
   const { reuse, reason } = thread.refusal ?? {};
   thread.refusal = undefined;
-  if (reason !== undefined && reuse === given.reuse)
+  if (reason !== undefined && reuse === requested.reuse)
     context.write?.(`acme: the last map's process is not reused, because ${reason}\n`);
   if (isUnrepeatable)
     thread.refusal = {
-      reuse: given.reuse,
+      reuse: requested.reuse,
       reason: "your modules or set-up cannot run twice in it",
     };
   makeRoom(spec);
@@ -79,8 +79,9 @@ async function findProcess(given: PythonSpec, context: ProgramContext): Promise<
 }
 
 /**
- * Returns the process of an earlier map, and ends those that wait for another map than this one. A map that may
- * still be running loses its process only to a new map, or the two would take it from each other at every turn.
+ * Returns a reusable process of an earlier map, if there is one, and closes the waiting processes that do not suit
+ * this map. A map that may still be running loses its process only to a new map, or the two would take it from each
+ * other at every turn.
  */
 async function takeOver(spec: PythonSpec, context: ProgramContext, startMs: number) {
   const isNewMap = !begunMaps.has(spec.id);
@@ -96,7 +97,7 @@ async function takeOver(spec: PythonSpec, context: ProgramContext, startMs: numb
   return undefined;
 }
 
-/** Ends the longest idle processes, unless they are few or take little from the map that needs another. */
+/** Closes the processes that have been idle longest, unless they are few or use little memory and no GPU. */
 function makeRoom(spec: PythonSpec): void {
   const { idlePerThread, smallIdlePerThread, keptShare } = pythonProcessLimits;
   const idle = [...thread.idle.values()].filter((one) => one.isIdle);

@@ -1,5 +1,6 @@
-// The functions through which tasks use Python processes.
-// They are sent by reference: workers import this module.
+// The task functions with which a map runs Python on a worker. `callPython` makes one call. The others import the
+// function beforehand, end the map's processes, or start a spare process for the next map. They are sent by
+// reference: workers import this module.
 import { runningTask } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
 import { setCallVariables } from "../call-variables.js";
@@ -17,7 +18,11 @@ export function startPython(spec: PythonSpec): Promise<void> {
   return withProcess(spec, async () => {});
 }
 
-/** @throws PythonException, PythonCrashError, PythonValueError; the reason of the call's signal */
+/**
+ * Runs one call. For a growing map, the last input carries the round of its submission (see `withProcess`).
+ *
+ * @throws PythonException, PythonCrashError, PythonValueError; the reason of the call's signal
+ */
 export function callPython(spec: PythonSpec, ...inputs: unknown[]): Promise<PythonReport> {
   const call = async (process: SlotProcess): Promise<PythonReport> => [
     ...((await process.call(inputs)) as PythonResult),

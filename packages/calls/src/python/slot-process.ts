@@ -112,6 +112,7 @@ export class SlotProcess {
     );
   }
 
+  /** Makes this process a spare, which imports the installed packages ahead of its map. */
   prepare(): void {
     this.#preparing = this.#python.prepare(this.#spec.served, packagesOf(this.#spec)).then(
       () => true,
@@ -234,6 +235,7 @@ export class SlotProcess {
     return isSuitable && !this.#python.hasEnded;
   }
 
+  /** Loads the function if necessary, runs the callback, and then returns the process to the pool or ends it. */
   async use<T>(context: ProgramContext, use: ProcessCallback<T>): Promise<T> {
     const { signal } = context;
     const task = runningTask();

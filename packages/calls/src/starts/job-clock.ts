@@ -1,10 +1,11 @@
-// Knows when the SLURM job of this worker reaches its time limit.
+// `jobTime` returns when this worker's SLURM job reaches its time limit, so that a call with `checkpoints` can be
+// warned before. The answer is cached, to spare SLURM.
 import { queryJobTime } from "../command/slurm-queries.js";
 import { startLimits } from "../limits.js";
 import type { JobTime } from "./core/start-rules.js";
 
-let known: JobTime | undefined;
-let askedMs = Number.NEGATIVE_INFINITY;
+let cachedTime: JobTime | undefined;
+let lastQueryMs = Number.NEGATIVE_INFINITY;
 
 /**
  * Returns undefined outside of a job, without a limit, and until SLURM has answered.
@@ -14,13 +15,13 @@ let askedMs = Number.NEGATIVE_INFINITY;
 export async function jobTime(
   maxAgeMs: number = startLimits.jobTimeMs,
 ): Promise<JobTime | undefined> {
-  if (process.env.SLURM_JOB_ID === undefined || Date.now() - askedMs < maxAgeMs) return known;
-  askedMs = Date.now();
+  if (process.env.SLURM_JOB_ID === undefined || Date.now() - lastQueryMs < maxAgeMs) return cachedTime;
+  lastQueryMs = Date.now();
   const answer = await queryJobTime();
-  if (answer === undefined) askedMs -= startLimits.jobTimeMs - startLimits.silentMs;
+  if (answer === undefined) lastQueryMs -= startLimits.jobTimeMs - startLimits.silentMs;
   else {
     const { limitMs, remainingMs } = answer;
-    known = Number.isFinite(limitMs) ? { limitMs, endMs: Date.now() + remainingMs } : undefined;
+    cachedTime = Number.isFinite(limitMs) ? { limitMs, endMs: Date.now() + remainingMs } : undefined;
   }
-  return known;
+  return cachedTime;
 }

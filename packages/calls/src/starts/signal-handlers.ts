@@ -1,4 +1,5 @@
-// Finds the processes of a call that handle SIGUSR1, which would kill any other.
+// A call with `checkpoints` is sent SIGUSR1 shortly before its job ends, so that it can save its state. That signal
+// kills a process without a handler. So `handlersBelow` searches a call's process tree for those that have one.
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { constants } from "node:os";
 import { orElse } from "@acme/runtime/values";
@@ -19,8 +20,8 @@ const childrenOf = (pid: number): number[] =>
   );
 
 /**
- * Returns the topmost such processes, since forked helpers inherit a handler that is not meant for them. Empty
- * without /proc.
+ * Returns the topmost processes that handle SIGUSR1, from `pid` down. Their forked helpers inherit a handler that
+ * is not meant for them. Empty without /proc.
  */
 export function handlersBelow(pid: number): number[] {
   const executable = orElse(() => readlinkSync(`/proc/${pid}/exe`), "");

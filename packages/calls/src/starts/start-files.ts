@@ -1,4 +1,5 @@
-// Reads and writes the files in which the starts of calls are recorded. Workers keep them, because a coordinator
+// With `checkpoints`, a call is started anew in each job, and each start leaves a record. `StartFile` writes the
+// record of the running start, and `readStarts` reads those of a call. Workers write them, because a coordinator
 // often ends together with the job.
 //
 // The n-th start of a call creates the file `<call>.<n>`, which only one can do. Its first line is the time at
@@ -68,7 +69,7 @@ export function continuedCalls(folder: string, names = laterStarts(folder)): Cal
   });
 }
 
-/** It has a thread of its own, because a JavaScript function may block that of its call for hours. */
+/** Keeps the file's first line current. It has its own thread, because a JavaScript call may block for hours. */
 const heartbeatProgram = `
 const { fdatasyncSync, writeSync } = require("node:fs");
 const { descriptor, beatMs } = require("node:worker_threads").workerData;

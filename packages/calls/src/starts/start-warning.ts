@@ -1,4 +1,6 @@
-// Sends SIGUSR1 to a call that handles it, shortly before its job's time limit.
+// A call with `checkpoints` should save its state before its job reaches the time limit. `StartWarning` sends it
+// SIGUSR1 shortly before that, if it handles the signal. Each start of the call has one instance, and polls
+// `giveIfDue`.
 import { isMainThread } from "node:worker_threads";
 import { runningTask } from "@acme/runtime/task";
 import { orElse } from "@acme/runtime/values";
@@ -9,7 +11,7 @@ import { jobTime } from "./job-clock.js";
 import { handlersBelow } from "./signal-handlers.js";
 
 /** An executor that is a process listens to the signal itself. */
-const ownListeners = isMainThread ? 1 : 0;
+const executorListenerCount = isMainThread ? 1 : 0;
 
 export class StartWarning implements CallWarning {
   isGiven = false;
@@ -27,7 +29,7 @@ export class StartWarning implements CallWarning {
     this.#onExit = onExit;
   }
 
-  /** The worker takes no more calls, so the next start gets another job. */
+  /** Marks the call as warned, and retires the worker, so that the next start gets another job. */
   give(): void {
     this.isGiven = true;
     this.#task?.retireWorker?.();
@@ -56,7 +58,7 @@ export class StartWarning implements CallWarning {
       return;
     }
     const pids = [...this.pids].flatMap(handlersBelow);
-    const listeners = process.rawListeners("SIGUSR1").slice(ownListeners);
+    const listeners = process.rawListeners("SIGUSR1").slice(executorListenerCount);
     if (pids.length + listeners.length === 0) return;
     this.give();
     for (const pid of pids) orElse(() => process.kill(pid, "SIGUSR1"), false);

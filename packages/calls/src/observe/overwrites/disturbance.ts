@@ -63,6 +63,7 @@ class DisturbanceCheck {
     this.#rules = rules;
   }
 
+  /** Looks for a file that another call overwrote between this call's write and its read. */
   overwrites(): Disturbance {
     const marks = this.#records.flatMap((record) => (record.kind === "H" ? parseMark(record) : []));
     const pairs = readBacks(marks);
@@ -70,16 +71,16 @@ class DisturbanceCheck {
       ...new Set(pairs.flatMap(({ write }) => (write.position > 0 ? writeName(write) : []))),
     ].slice(0, overwriteLimits.storedWrites);
     const { logs } = this.#rules;
-    const passing = new Set<string>();
+    const examinedPaths = new Set<string>();
     for (const pair of pairs) {
       const { key, path } = pair.write;
-      if (passing.has(path)) continue;
+      if (examinedPaths.has(path)) continue;
       const overwrite = this.#overwriteIn(pair);
       if (overwrite === undefined && !logs.hasRace(key)) continue;
-      passing.add(path);
-      if (!this.#counts(path) || fillsCache(this.#stepsWithoutLinks(), path)) continue;
+      examinedPaths.add(path);
+      if (!this.#isChecked(path) || fillsCache(this.#stepsWithoutLinks(), path)) continue;
       if (overwrite?.isRace) logs.setRace(key);
-      const error = new FileOverwrittenError(this.#shown(path), overwrite !== undefined);
+      const error = new FileOverwrittenError(this.#displayPath(path), overwrite !== undefined);
       return { error, readBack, damaged: overwrite?.damaged ?? [] };
     }
     return { error: undefined, readBack, damaged: [] };
@@ -93,13 +94,14 @@ class DisturbanceCheck {
     return findOverwrite(pair, notes, place);
   }
 
+  /** Looks for a file that another call left under the job's id, and records those that this call leaves. */
   jobFiles(jobId: string): Error | undefined {
     const { logs, cwd, call, isBatchScript } = this.#rules;
     const hasId = jobPathTest(jobId, cwd);
     // A path that the user has passed to the call is shared on purpose.
     const isNamed = (path: string) => call.paths.has(path) && hasId(path);
     const counts = (path: string) =>
-      hasId(path) && this.#counts(path) && ![path, ...ancestorsOf(path)].some(isNamed);
+      hasId(path) && this.#isChecked(path) && ![path, ...ancestorsOf(path)].some(isNamed);
     const { left, found } = leftAndFound(this.#steps(normalizePath));
     const shared = found
       .filter(counts)
@@ -109,7 +111,7 @@ class DisturbanceCheck {
       logs.setWriter(path, call.id);
     return shared === undefined
       ? undefined
-      : new JobFileSharedError(this.#shown(shared), { jobId, isBatchScript });
+      : new JobFileSharedError(this.#displayPath(shared), { jobId, isBatchScript });
   }
 
   #steps(nameOf: (path: string) => string): FileStep[] {
@@ -128,14 +130,14 @@ class DisturbanceCheck {
     return this.#realSteps;
   }
 
-  #counts(path: string): boolean {
+  #isChecked(path: string): boolean {
     const { userFiles, ignored, cwd } = this.#rules;
-    const names = [path, relative(cwd, path), this.#shown(path)];
+    const names = [path, relative(cwd, path), this.#displayPath(path)];
     const isIgnored = ignored.some((source) => names.some((name) => new RegExp(source).test(name)));
     return !isIgnored && !userFiles.isKeptByTool(path);
   }
 
-  #shown(path: string): string {
+  #displayPath(path: string): string {
     const { cwd } = this.#rules;
     const folders = [cwd, orElse(() => realpathSync.native(cwd), cwd)];
     const folder = folders.find((one) => path.startsWith(`${one}/`));

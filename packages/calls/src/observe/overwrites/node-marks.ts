@@ -54,9 +54,10 @@ export class NodeMarks {
     };
   }
 
-  #loggedFile(given: string, stats: Stats | undefined): LoggedFile | undefined {
+  /** Returns undefined for anything but a regular file that a call of this session may have written. */
+  #loggedFile(pathAsUsed: string, stats: Stats | undefined): LoggedFile | undefined {
     if (!stats?.isFile() || stats.ctimeMs < this.logs.sinceMs) return undefined;
-    const path = realpathSync.native(given);
+    const path = realpathSync.native(pathAsUsed);
     return { path, key: keyOf(path), stats };
   }
 

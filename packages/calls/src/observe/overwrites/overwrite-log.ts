@@ -21,21 +21,22 @@ import type { Content, Note } from "./core/read-back.js";
 const noteBytes = 32;
 /** These must equal the library's. */
 const blockBytes = 4096;
-const mostBlocks = 1024;
+const maxBlocks = 1024;
 
 /** FNV-1a, which the library can compute without any dependency. */
-function hashOn(start: number, bytes: Uint8Array): number {
+function continueHash(start: number, bytes: Uint8Array): number {
   let hash = start;
   for (let at = 0; at < bytes.length; at++)
     hash = Math.imul(hash ^ (bytes[at] as number), 16777619);
   return hash >>> 0;
 }
 
-export const hostHash = (): number => hashOn(0, Buffer.from(hostname()));
+export const hostHash = (): number => continueHash(0, Buffer.from(hostname()));
 
+/** Returns the name of a file's log: two hashes of its path, from different start values. */
 export function keyOf(realPath: string): string {
   const bytes = Buffer.from(realPath);
-  const half = (start: number) => hashOn(start, bytes).toString(16).padStart(8, "0");
+  const half = (start: number) => continueHash(start, bytes).toString(16).padStart(8, "0");
   return half(2166136261) + half(1);
 }
 
@@ -53,13 +54,13 @@ export function contentOf(path: string): Content {
   return withFile(path, "r", (descriptor) => {
     const { size } = fstatSync(descriptor);
     const blocks = Math.ceil(size / blockBytes);
-    const count = Math.min(blocks, mostBlocks);
+    const count = Math.min(blocks, maxBlocks);
     const bytes = Buffer.allocUnsafe(blockBytes);
     let hash = 0;
     for (let at = 0; at < count; at++) {
       const block = count === blocks ? at : Math.floor((at * (blocks - 1)) / (count - 1));
       const length = readSync(descriptor, bytes, 0, blockBytes, block * blockBytes);
-      hash = hashOn(hash, bytes.subarray(0, length));
+      hash = continueHash(hash, bytes.subarray(0, length));
     }
     return BigInt.asUintN(64, (BigInt(size) << 32n) | BigInt(hash));
   });
