@@ -1,5 +1,5 @@
-// Implements `Client.scatter`. Values go directly to reachable workers, and otherwise through the
-// scheduler.
+// Implements `Client.scatter`. Values go directly to reachable workers, and otherwise through the scheduler.
+// `scatter` encodes the values and splits them into batches, and `sendBatch` chooses the route of each batch.
 
 import { randomUUID } from "node:crypto";
 import {

@@ -1,5 +1,6 @@
-// Runs the unmodified Python Dask workers of a local cluster. A single `dask worker` command supervises all
-// worker processes, and is restarted if it exits while the cluster is running.
+// Runs the unmodified Python Dask workers of a local cluster. A single `dask worker` command supervises all worker
+// processes, and is restarted if it exits while the cluster is running. `PythonWorkers.start` starts it and checks
+// that the interpreter has Dask, and `close` stops it.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";

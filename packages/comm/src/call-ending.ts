@@ -1,5 +1,5 @@
-// Combines the timeouts and the abort signal of an RPC call. When any of them fires, it interrupts the step
-// that the call is waiting for.
+// `CallDeadline` combines the timeouts and the abort signal of one RPC call. When any of them fires, it interrupts
+// the step that the call is waiting for, through the callback that the step has set with `onFire`.
 import type { AcmeError } from "@acme/protocol";
 import { onAbort, Timer } from "@acme/runtime";
 import { RpcAbortedError, RpcTimeoutError } from "./errors.js";
@@ -36,7 +36,7 @@ export class CallDeadline {
     this.#stopWatching = connection.onStall(stallMs, () => this.#onTimeout(stallMs));
   }
 
-  /** Gives the call a grace period after the deadline has fired, and then calls `onFire`. */
+  /** Gives the call a grace period after the deadline has fired, and then calls `stop`. */
   extend(timeoutMs: number, stop: () => void): void {
     this.end();
     this.#timer = new Timer(stop, timeoutMs);

@@ -1,4 +1,5 @@
-// Logs connection events. Unauthenticated peers can cause them, so each kind of event is rate-limited.
+// Logs connection events. Unauthenticated peers can cause them and so flood the log, which `limitRate` prevents by
+// limiting each kind of event.
 import type { Logger } from "@acme/runtime";
 import { type CommLimits, commLimits } from "./limits.js";
 import type { CommLogEntry } from "./types.js";

@@ -1,5 +1,6 @@
-// The in-memory transport: both ends in this process. Messages are encoded and decoded as on any
-// wire, but frames are handed over by reference, so payloads are shared and must not be changed.
+// The in-memory transport for `inproc://` addresses, with both ends in this process: `listenInproc` registers a
+// name, and `connectInproc` connects to it. Messages are encoded and decoded as on any wire, but frames are handed
+// over by reference, so payloads are shared and must not be changed.
 import { ConnectError, ListenError } from "./errors.js";
 import type { Accept, Frames, Transport, TransportSink } from "./types.js";
 

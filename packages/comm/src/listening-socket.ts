@@ -1,5 +1,5 @@
-// Listening sockets for tcp, tls, ws and wss. An encrypted port detects a plaintext peer by its first byte,
-// disconnects it, and logs how to connect properly.
+// `listenServer` opens a listening socket for tcp, tls, ws and wss. An encrypted port detects a plaintext peer by
+// its first byte, disconnects it, and logs how to connect properly.
 
 import { once } from "node:events";
 import { createServer as createTcpServer, type Server, type Socket } from "node:net";

@@ -1,6 +1,7 @@
-// Joins already encoded messages into one array message, by putting a msgpack array header in front. A
-// message refers to its payload frames by index, and joining two lists of frames would shift the indexes.
-// So only one message or array in a batch may have payloads.
+// A `Stream` encodes each message when it is pushed, but sends one array per turn. `StreamBatch` joins the encoded
+// messages into that array, by putting a msgpack array header in front. An encoded message is a msgpack "document"
+// followed by payload frames, to which it refers by index. Joining two lists of frames would shift the indexes, so
+// only one message or array in a batch may have payloads.
 import { assert } from "@acme/protocol";
 
 /** A new batch is started when the current one would exceed this size. */
@@ -67,6 +68,7 @@ export class StreamBatch {
   }
 }
 
+/** Encodes a msgpack array header: fixarray (0x90), array 16 (0xdc) or array 32 (0xdd). */
 function arrayHeader(count: number): Uint8Array {
   if (count < 16) return Uint8Array.of(0x90 | count);
   if (count < 2 ** 16) return Uint8Array.of(0xdc, count >> 8, count & 0xff);

@@ -1,5 +1,6 @@
-// Implements `Connection` on top of any transport. It encodes outgoing messages, queues them up to a limit
-// until the end of the turn, and decodes and buffers incoming messages.
+// Implements `Connection` on top of any transport. It encodes outgoing messages, queues them up to a limit until
+// the end of the turn, and decodes and buffers incoming messages. The methods that users call come first, and are
+// documented at `Connection` in types.ts. Those from `onFrames` to `onEnd` are called by the transport.
 
 import {
   type AcmeError,

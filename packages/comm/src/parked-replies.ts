@@ -1,6 +1,7 @@
-// Tracks pending requests as promises, by request id. The scheduler and the worker each have a "core" (a
-// state machine without I/O) and a "shell" that does its I/O. The shell passes a request to the core, and
-// waits here because the core replies in a later turn of the event loop.
+// Tracks pending requests as promises, by request id. The scheduler and the worker each have a "core" (a state
+// machine without I/O) and a "shell" that does its I/O. The shell passes a request to the core, and waits here
+// because the core replies in a later turn of the event loop. It gets an id from `next` and calls `wait`, which
+// resolves when the core's reply is passed to `answer`.
 import { AcmeError, type PythonException } from "@acme/protocol";
 
 /** The id of a pending request. */

@@ -1,4 +1,5 @@
-// Serves the requests on one connection, one at a time and in order, as Dask's servers do.
+// `serve` answers the requests on one connection, one at a time and in order, as Dask's servers do. `RpcServer` is
+// its loop, and `ActiveRequest` is the context that a handler receives.
 
 import {
   AcmeError,

@@ -1,5 +1,5 @@
-// Parses the bytes of a socket into messages. Where possible, the socket reads directly into the current
-// payload frame, using Node's `onread`. Otherwise it delivers chunks, each of which costs an allocation and
+// `SocketReader` parses the bytes of a socket into messages. Where possible, the socket reads directly into the
+// current payload frame, using Node's `onread`. Otherwise it delivers chunks, each of which costs an allocation and
 // a copy.
 import type { OnReadOpts, Socket } from "node:net";
 import { FrameParser, isAcmeError, type WireFormatError } from "@acme/protocol";

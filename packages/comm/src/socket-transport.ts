@@ -1,6 +1,6 @@
-// The TCP and TLS transport: length-prefixed frames, coalesced writes, and Node's own backpressure. Node
-// cannot set TCP_USER_TIMEOUT as Dask does, so a vanished peer is detected only by keepalive or missing
-// heartbeats.
+// `SocketTransport` is the TCP and TLS transport: length-prefixed frames, coalesced writes, and Node's own
+// backpressure. Node cannot set TCP_USER_TIMEOUT as Dask does, so a vanished peer is detected only by keepalive or
+// missing heartbeats.
 
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";

@@ -1,6 +1,6 @@
-// Dask's batched stream: after registration, both sides of a connection send messages that get no reply, in
-// one array per event-loop turn. A message is encoded when it is pushed, so that the sender gets any
-// encoding error.
+// Dask's batched stream: after registration, both sides of a connection send messages that get no reply, in one
+// array per event-loop turn. A message is encoded when it is pushed, so that the sender gets any encoding error.
+// `push` and `pushAll` send at the end of the turn, `send` at once, and `pushLate` within a given time.
 
 import { encodeMessage, isAcmeError, type WireMap, type WireValue } from "@acme/protocol";
 import { type Flushable, flushAfterTurn } from "./end-of-turn.js";

@@ -1,4 +1,5 @@
-// Turns the TLS error codes of Node and OpenSSL into messages that tell the user what to do.
+// Turns the TLS error codes of Node and OpenSSL into messages that tell the user what to do. `tlsFailure` and
+// `explainDisconnect` are for the connecting side, and `explainServerFailure` for the listener.
 import { X509Certificate } from "node:crypto";
 import { TlsError } from "./errors.js";
 import type { Security } from "./types.js";

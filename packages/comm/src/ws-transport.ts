@@ -1,5 +1,6 @@
-// The WebSocket transport. A message is sent as one binary WebSocket message with the frame count, followed
-// by one per frame. Messages that the `ws` library emits in the same tick are delivered as one batch.
+// The WebSocket transport. A message is sent as one binary WebSocket message with the frame count, followed by one
+// per frame. Messages that the `ws` library emits in the same tick are delivered as one batch. `connectWebSocket`,
+// at the end, opens an outgoing `WsTransport`, and ws-upgrade.ts an incoming one.
 
 import type { Socket } from "node:net";
 import {
@@ -67,6 +68,7 @@ export class WsTransport extends SocketTransportBase implements Transport {
     this.socket.cork();
     for (const frames of messages) {
       this.#ws.send(wsFrameCount(frames), sendOptions);
+      // The frame count takes 8 bytes.
       bytes += 8;
       for (const frame of frames) {
         this.#ws.send(frame, sendOptions);

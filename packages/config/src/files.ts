@@ -1,6 +1,7 @@
-// Finds and reads configuration files by Dask's rules: locations are searched in a fixed order, missing
-// ones are skipped, and the YAML and JSON files of a folder are read in order of name. Each value keeps its
-// file and line for error messages.
+// Finds and reads configuration files by Dask's rules: locations are searched in a fixed order, missing ones are
+// skipped, and the YAML and JSON files of a folder are read in order of name. Each value keeps its file and line
+// for error messages. `configLocations` lists the locations, and `readLocation` reads one. The rest of the file,
+// from `parseConfigText` on, converts YAML to a settings tree.
 
 import { readdirSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -150,6 +151,7 @@ export function parseConfigText(text: string, file: string, doubt?: string): Tre
   );
 }
 
+/** Removes YAML 1.1's rules for dates and clock times, except the one that reads `12:00` as an integer. */
 function adjustTag(tag: Tags[number]): Tags {
   if (typeof tag === "string") return tag === "timestamp" || tag.endsWith("Time") ? [] : [tag];
   if (tag.tag.endsWith(":timestamp")) return [];
@@ -218,6 +220,7 @@ function resolveAlias(node: Node, source: Source): Node {
   throw syntaxError(new Error(`nothing is anchored as &${node.source}`), nodeOrigin(node, source));
 }
 
+/** Reads the maps that YAML's merge key `<<` names. */
 function readMergeBases(node: Node | undefined, source: Source): Tree[] {
   const nodes = yaml().isSeq(node)
     ? node.items.filter(yaml().isNode)

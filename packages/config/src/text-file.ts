@@ -1,5 +1,6 @@
-// Decodes text files in the encodings that users commonly have: UTF-8 with or without a byte-order mark,
-// UTF-16 and Windows-1252. All files written by users should be read through this module.
+// Decodes text files in the encodings that users commonly have: UTF-8 with or without a byte-order mark, UTF-16 and
+// Windows-1252. All files written by users should be read through this module. Use `readTextFile` for data and
+// settings, and `readPythonFile` for Python source, which declares its own encoding.
 import { isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";

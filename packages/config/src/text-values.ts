@@ -1,5 +1,6 @@
-// Decides when text that a person typed, or saved in a table, may become a number or a boolean.
-// Shared by lists, tables and JSON, so that one value is read in the same way everywhere.
+// Decides when text that a person typed, or saved in a table, may become a number or a boolean. Shared by lists,
+// tables and JSON, so that one value is read in the same way everywhere. `convertText` applies a type that the user
+// has stated. The functions above it help callers to guess a type, and to detect texts that a guess would misread.
 import { asFloat, type WholeFloat } from "@acme/runtime/values";
 import type { ValueType } from "./names.js";
 import { parseExactNumber } from "./units.js";

@@ -1,5 +1,6 @@
-// Parses and formats sizes and durations as Dask does ("4 GiB", "4GB", "500ms", "2h"). Also parses the
-// clock times of batch systems.
+// Parses and formats sizes and durations as Dask does ("4 GiB", "4GB", "500ms", "2h"). Start at `parseBytes` and
+// `parseDurationMs`, which also accepts the clock times of batch systems. The file ends with `formatStamp`, for
+// times in file names, and `parseExactNumber`, for numbers that users have typed.
 import { ConfigError } from "./errors.js";
 
 const prefixLetters = "kmgtp";

@@ -1,5 +1,6 @@
-// Finds a scheduler's address and credentials, given a cluster name, an address or a contact file (Dask's
-// scheduler file). It reads only files, and does not connect.
+// Finds a scheduler's address and credentials: `accessByName` from a cluster name, `accessByFile` from a contact
+// file (Dask's scheduler file), and `accessByAddress` from an address. It reads only files, and does not connect.
+// `refuseUnlessEncrypted`, at the end, enforces Dask's setting that forbids plaintext connections.
 
 import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";

@@ -1,5 +1,6 @@
-// Generates a cluster's certificates: its own certificate authority, and one signed certificate that all
-// peers present. Node creates the keys and signatures, and this file does the DER encoding.
+// `makeCertificates` generates a cluster's certificates: its own certificate authority, and one signed certificate
+// that all peers present. Node creates the keys and signatures, but cannot build a certificate. So the first part
+// of this file encodes DER, the binary format of certificates, and the second assembles the X.509 fields.
 import { createHash, generateKeyPairSync, type KeyObject, randomBytes, sign } from "node:crypto";
 import type { Certificates, Validity } from "./check-certificates.js";
 import { credentialLimits } from "./limits.js";
@@ -146,6 +147,7 @@ function certificate(parts: CertificateParts): string {
   const { subject, owner, issuer, signer, validity } = parts;
   const algorithm = sequence(objectId(objectIds.ecdsaWithSha256));
   const body = sequence(
+    // X.509 version 3 is encoded as 2.
     tagged(0, integer(Buffer.of(2))),
     integer(serialNumber()),
     algorithm,

@@ -1,6 +1,6 @@
-// Claims a cluster directory, which holds a cluster's credentials and address, for a starting scheduler.
-// The directory is created, or reused if its previous scheduler has died. That is checked by connecting to
-// the scheduler, since process ids are unreliable.
+// `claimClusterDirectory` claims a cluster directory, which holds a cluster's credentials and address, for a
+// starting scheduler. The directory is created, or reused if its previous scheduler has died. That is checked by
+// connecting to the scheduler, since process ids are unreliable.
 
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";

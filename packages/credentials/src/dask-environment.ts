@@ -1,6 +1,7 @@
-// The environment variables that connect a Python Dask client or worker to a cluster. Keys are passed only
-// as file paths. The token, which gives access only to the dashboard, is part of the link that Dask's
-// clients show.
+// The environment variables for Python processes that use a cluster. `daskEnvironment` connects a Dask client or
+// worker, and passes private keys only as file paths. `daskDashboardLink` puts the token, which gives access only
+// to the dashboard, into the link that Dask's clients show. `pythonFolderEnvironment` keeps Python from importing
+// modules that another user may have planted.
 import { statSync } from "node:fs";
 import { loadConfig } from "@acme/config";
 

@@ -1,6 +1,6 @@
-// Names folders after the process that owns them, so that the folders of killed processes can be recognized
-// and removed. A name also identifies the host and PID namespace, since many machines may share the file
-// system.
+// `nameForProcess` names a folder after the process that owns it, so that `removeLeftovers` can recognize and
+// remove the folders of killed processes. A name also identifies the host and PID namespace, since many machines
+// may share the file system. The file also has two small helpers, `makeFolder` and `writePidFile`.
 
 import { createHash, randomUUID } from "node:crypto";
 import { constants, existsSync, mkdirSync, readlinkSync, statSync, writeFileSync } from "node:fs";

@@ -1,6 +1,6 @@
-// Translates a native graph into `update-graph` messages for Dask's own scheduler. Dask's annotations apply
-// to a whole message, so tasks with different options are sent separately. Calls that cannot be pickled
-// were already rejected during packing.
+// `daskUpdates` translates a native graph into `update-graph` messages for Dask's own scheduler. Dask's annotations
+// apply to a whole message, so tasks with different options are sent separately. Calls that cannot be pickled were
+// already rejected during packing.
 import { randomUUID } from "node:crypto";
 import { type ConstraintSpec, type NativeGraph, Pickled, Serialized } from "@acme/protocol";
 import {

@@ -1,5 +1,5 @@
-// Finds the interpreter for a map's Python function, and uses it to check the function's file and imports
-// before any worker starts.
+// `findInterpreter` finds the interpreter for a map's Python function, and uses it to check the function's file and
+// imports before any worker starts.
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";

@@ -1,5 +1,6 @@
-// Serializes calls as pickles. Each task's pickle is joined from a template, which all calls share, and the
-// call's own arguments. Arguments are serialized or copied synchronously.
+// Serializes calls as pickles. Each task's pickle is joined from a template, which all calls share, and the call's
+// own arguments. Arguments are serialized or copied synchronously. `pythonPacker` packs the calls of a Python
+// function, and `packByName` those of a JavaScript function that go through Dask's own scheduler.
 import { CallWriter, jsCallable, type PickleNode } from "@acme/python";
 import { importedName } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";

@@ -1,4 +1,6 @@
-// Implements `python()`, which refers to a Python function by module name, by file or by source text.
+// Implements `python()`, which refers to a Python function by module name, by file or by source text. It returns a
+// JavaScript stub that throws if it is called. The stub's description is kept in the weak maps below, where the
+// rest of the client looks it up with `getPythonInfo` and the other getters.
 
 import { basename, resolve } from "node:path";
 import { fileURLToPath } from "node:url";

@@ -1,5 +1,6 @@
-// Finds the futures that a program has dropped without releasing them. It is the only place where a
-// client collects garbage in the user's process; `core/gc-trigger.ts` decides when.
+// A future that the program drops without releasing it would keep its result in worker memory. The registry
+// `droppedFutures` reports such futures once they are garbage collected, and `scheduleGc` forces a collection. It
+// is the only place where a client does that in the user's process; `core/gc-trigger.ts` decides when.
 import { garbageCollector } from "@acme/comm/garbage-collector";
 import { clientLimits } from "../limits.js";
 

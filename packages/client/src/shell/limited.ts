@@ -1,4 +1,5 @@
-// Adds a timeout and an abort signal to a promise. Both stop the waiting, but not the work.
+// `withDeadline` adds a timeout and an abort signal to a promise. Both stop the waiting, but not the work.
+// `waitWithCleanup` is the variant for waits that must remove their listeners when they are abandoned.
 
 import { fieldLimits } from "@acme/protocol";
 import { onAbort, Timer } from "@acme/runtime";

@@ -1,5 +1,6 @@
-// One connection to the scheduler: registers the client, then streams messages in both directions. Messages
-// for Dask's own scheduler are translated here.
+// `SchedulerLink` is one connection of a client to the scheduler. `open` registers the client, and messages then
+// stream in both directions until `close`. After a disconnect, `Session` opens a new link. Messages for Dask's own
+// scheduler are translated by `toDask`, at the end of the file.
 
 import { isDeepStrictEqual } from "node:util";
 import {

@@ -1,5 +1,6 @@
-// `Session` is the connection state behind a `Client`. It drives the core (the state machine in `core/`),
-// tracks futures, and connects and reconnects to the scheduler. It is unrelated to the session of a run.
+// `Session` is the connection state behind a `Client`, from `Session.open` to `close`. It drives the core (the
+// state machine in `core/`), tracks futures, and connects and reconnects to the scheduler. Use `call` for a request
+// with a reply, and `say` for a message without one. It is unrelated to the session of a run.
 
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
@@ -213,6 +214,7 @@ export class Session {
     );
   }
 
+  /** Creates a future's record without notifying the scheduler. `GraphQueue` uses this and the next two methods. */
   adopt(key: TaskKey, tasks?: number): FutureRecord {
     const record = this.#records.add(key, tasks);
     this.#keepAlive?.touch();

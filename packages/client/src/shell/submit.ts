@@ -1,5 +1,6 @@
-// Submits calls: packs them, assigns keys, and queues them for the next graph update. A packing error fails
-// the submission's futures instead of being thrown.
+// Submits calls: packs them, assigns keys, and queues them for the next graph update. A packing error fails the
+// submission's futures instead of being thrown. `submitCalls` is for calls of one function. It builds on
+// `submitBatches`, whose caller supplies the packing.
 
 import { CallTimeoutError } from "@acme/calls";
 import type { TaskKey } from "@acme/protocol";

@@ -1,5 +1,6 @@
-// Transfers data directly to and from workers, and temporarily avoids workers that do not respond. When a
-// direct transfer fails, the data goes through the scheduler instead.
+// Transfers data directly to and from workers, and temporarily avoids workers that do not respond. When a direct
+// transfer fails, the data goes through the scheduler instead. `WorkerPeers` does single transfers, and `runGather`
+// uses it to fetch a set of results.
 
 import { RpcPool, type Security } from "@acme/comm";
 import {

@@ -1,4 +1,5 @@
-// The details of a map's task: the numbers, inputs and tracebacks of its calls.
+// The details page for a task that belongs to a map. Such a task makes one call or a batch of calls, and `Calls`
+// shows the number, inputs and traceback of each. task.tsx shows all other tasks.
 import { type CallDetails, callsOfKey, type TaskDetails } from "@acme/protocol/dashboard";
 import type { ComponentChildren } from "preact";
 import { clock, count, duration, taskName } from "../shell/formats.js";

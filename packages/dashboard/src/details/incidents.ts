@@ -1,5 +1,6 @@
-// Merges failed tasks and failed map calls into one list, and groups them by kind of error. For example,
-// "row 7 is empty" and "row 9 is empty" are of the same kind.
+// Prepares the data of the failures view. `listIncidents` merges failed tasks and failed map calls into one list of
+// "incidents", and `groupByKind` groups them by kind of error. For example, "row 7 is empty" and "row 9 is empty"
+// are of the same kind.
 import { errorKind, type Failure, type Failures, type MapStatus } from "@acme/protocol/dashboard";
 
 /** A task or a call that failed. */
@@ -86,6 +87,7 @@ export function groupByKind(
   for (const incident of incidents) {
     const entry = getOrAddKind(incident.kind, incident.function, incident.error);
     if (entry.error !== incident.error) entry.error = errorKind(incident.error);
+    // Count only tasks here. Maps report the counts of their calls, which are added below.
     if (incident.key !== null) entry.count += 1;
     entry.some.push(incident);
     entry.times.push(incident.atMs);

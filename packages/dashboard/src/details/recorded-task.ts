@@ -10,6 +10,7 @@ export function taskInGraph(graph: GraphView, key: string | undefined): TaskDeta
     const states = Object.entries(graph.nodes[at]?.states ?? {});
     return states.find(([, count]) => count > 0)?.[0] ?? "";
   };
+  // An edge is [dependency, dependent]. `side` is this task's end of it.
   const relatedTasks = (side: 0 | 1): RelatedTasks => {
     const neighbourIndexes = graph.edges.flatMap((edge) =>
       edge[side] === index ? [edge[1 - side]] : [],

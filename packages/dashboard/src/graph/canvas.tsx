@@ -1,5 +1,6 @@
-// Draws a graph in a scrollable element, so that wheel, touch and keys pan it like any page. Ctrl+wheel, +
-// and − zoom, and the arrow keys move between nodes.
+// `Canvas` draws the task graph, with a box per task or per function, at the positions that layout.ts computes. It
+// is a scrollable element, so that wheel, touch and keys pan it like any page. Ctrl+wheel, + and − zoom, and the
+// arrow keys move between nodes. Below `Canvas` come its hooks, the boxes, the edges and the keyboard navigation.
 import type { GraphNode, GraphView } from "@acme/protocol/dashboard";
 import type { ComponentChildren, RefObject } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
@@ -210,6 +211,7 @@ function NodeBox({ of: node, size, at, place, link, hasSelfDependency }: NodePro
   const summary = presentStates
     .map((state) => `${number(states[state])} ${getStateStyle(state).label}`)
     .join(", ");
+  // `nodeBoxSize` makes the box of a task 24 pixels high, and that of a function 52.
   const isTask = size.height < 40;
   const tone = getStateStyle(
     presentStates.includes("erred") ? "erred" : (presentStates[0] ?? ""),

@@ -27,7 +27,10 @@ interface TodaySources {
   readonly runParts: ReadonlyMap<string, string>;
 }
 
-/** Whether today's PATH led to the same program when a revision was planned, whatever its calls ran. */
+/**
+ * Whether a program name leads to the same file as when a revision was planned: PATH is the same, and neither the
+ * file nor the two folders above it have changed since. It does not matter what the revision's calls ran.
+ */
 export function isProgramAsPlanned(
   name: string,
   { searchPath }: MapSettings,
@@ -37,8 +40,8 @@ export function isProgramAsPlanned(
   if (path === undefined || searched === undefined) return false;
   // A link on the way may lead elsewhere by now.
   const isDirect = searched.path.split(delimiter).includes(dirname(path));
-  const isOld = (one: string) => (tryLstat(one)?.ctimeMs ?? Infinity) < searched.atMs;
-  return isDirect && [path, dirname(path), dirname(dirname(path))].every(isOld);
+  const isUnchanged = (one: string) => (tryLstat(one)?.ctimeMs ?? Infinity) < searched.atMs;
+  return isDirect && [path, dirname(path), dirname(dirname(path))].every(isUnchanged);
 }
 
 export function lookAtToday(sources: TodaySources): Today {

@@ -1,5 +1,6 @@
-// Finds the fields of its inputs that can reach a command, such as the columns of a table that its placeholders
-// name. A program sees no other field, so a call whose other fields have changed is still the same call.
+// A command sees only the input fields that its placeholders name, such as some columns of a table. A call whose
+// other fields have changed is therefore still the same call. `usedPartOfArguments` returns the function that drops
+// those other fields before the inputs of a run are compared.
 import { keyOf, readDeclared, type Template } from "@acme/calls";
 import type { StoredRun } from "@acme/runs";
 import { addTo, isPlainObject } from "@acme/runtime/values";
@@ -21,7 +22,7 @@ export function usedPartFor(templates: readonly Template[]): UsedPart {
   };
 }
 
-/** The row of a named table is itself a field, as in `{sheet.sample}`. */
+/** Keeps only the fields at `paths`. They may be nested, since a named table's row is a field: `{sheet.sample}`. */
 function pick(value: unknown, paths: readonly (readonly string[])[]): unknown {
   if (!isPlainObject(value) || paths.some((path) => path.length === 0)) return value;
   const pathsByKey = new Map<string, string[][]>();

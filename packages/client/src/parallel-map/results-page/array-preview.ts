@@ -1,4 +1,5 @@
-// Reduces an array of numbers to a small curve or image.
+// The HTML report plots the arrays in results, but has no room for all their values. `createArrayPreview` reduces
+// an array to a small curve if it has one axis, and to a small image if it has more.
 import type { ArrayPreview } from "@acme/protocol/dashboard";
 import type { NumericArray } from "@acme/runs";
 import { reportLimits } from "./limits.js";

@@ -1,4 +1,5 @@
-// Reads the logs, stack traces and arrays of the most important calls, up to the report's size limits.
+// Reads the details that the HTML report shows for single calls: `readOutputs` for logs and stack traces, and
+// `readPreviews` for arrays. Both take the most important calls first, and stop at the report's size limits.
 import { join } from "node:path";
 import { type ArrayPreview, type CallOutput, pageJson, withCauses } from "@acme/protocol/dashboard";
 import {

@@ -1,4 +1,5 @@
-// Groups the failed calls of a run by cause, and finds the inputs that each group has in common.
+// Summarizes the failures of a run for its HTML report. `rowsByCause` groups the failed calls whose errors look
+// alike. `describeCauses` then finds the inputs that each group has in common, such as `size ≥ 100`.
 import type { Cell, FailureGroup, PageColumn } from "@acme/protocol/dashboard";
 import { inputText } from "@acme/runtime/text";
 import { groupBy, numberIn } from "@acme/runtime/values";
@@ -43,6 +44,7 @@ function normalizeError(error: string, failedValues: readonly (Cell | undefined)
   return text.replace(/(?<!(?:exit code|Errno) \d*)(?:0x[\da-f]+|-?\d[\d.]*(?:e[-+]?\d+)?)/gi, "#");
 }
 
+/** A statement about one input or the host, such as `size ≥ 100`, that may explain a group of failures. */
 interface Condition {
   readonly text: string;
   readonly matches: (row: number) => boolean;
@@ -112,6 +114,7 @@ function commonConditions(
   });
 }
 
+/** Returns a list of values or a range of one column that covers all the failed `rows`, or undefined if none fits. */
 function fitCondition(
   { name, values }: PageColumn,
   rows: readonly number[],

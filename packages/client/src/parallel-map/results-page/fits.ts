@@ -28,12 +28,13 @@ export interface SearchColumns {
   readonly scores: readonly (PageColumn & { readonly metric: string | undefined })[];
 }
 
-/** The backend puts the result of a call that has lacked memory under this key. */
+/** Our joblib backend wraps the result of a call that ran out of memory. The result itself is under this field. */
 const markedValue = "(value)";
 const unmarked = (path: readonly string[]) => (path[0] === markedValue ? path.slice(1) : path);
 
 const fitArguments = ["estimator", "scorer", "train", "test", "error_score"];
 
+/** Whether the run maps scikit-learn's own function for fitting and scoring one fold. */
 export const areFits = (functionName: string, { inputSources }: Sources): boolean =>
   functionName === "fit_and_score" &&
   fitArguments.every((name) => inputSources.some(({ path }) => path[0] === name));
@@ -53,7 +54,7 @@ export function readFits(stored: PageTable, sources: Sources, recordedFolds?: nu
     );
   const [train, test] = [inputsOf("train"), inputsOf("test")];
   const splits = numberRows(stored, [...train, ...test]);
-  // Only a search asks for this.
+  // Of scikit-learn's callers, only a search sets `return_n_test_samples`.
   const isSearch = inputsOf("return_n_test_samples")[0]?.values[0] === "True";
   const folds = recordedFolds ?? (isSearch ? periodOf(splits) : undefined);
   const fold = folds ? splits.map((_, row) => row % folds) : numberRows(stored, test);
@@ -93,14 +94,17 @@ function numberRows(table: PageTable, columns: readonly PageColumn[]): number[] 
   );
 }
 
-/** Returns undefined unless the same distinct splits repeat in order. */
+/** Returns the number of folds, as 3 for the splits 0 1 2 0 1 2. Undefined unless the splits repeat in order. */
 function periodOf(splits: readonly number[]): number | undefined {
   const period = new Set(splits).size;
   const repeats = splits.every((split, row) => split === row % period);
   return repeats && splits.length % period === 0 ? period : undefined;
 }
 
-/** A learning curve trains on several parts of each fold. Their labels need no hash if their sizes differ. */
+/**
+ * Returns the columns that distinguish the training sets of one fold, of which a learning curve has several: none
+ * if there is only one, their sizes if those differ, and otherwise their full labels.
+ */
 function trainingSizes(
   table: PageTable,
   train: readonly PageColumn[],

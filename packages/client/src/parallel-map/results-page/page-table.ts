@@ -1,4 +1,5 @@
-// Reads the table of a run into the JSON-compatible columns of its report.
+// `readPageTable` reads the table of a run into a `PageTable`: the JSON-compatible columns from which its HTML
+// report is built. Long values are shortened, and columns beyond the limit are left out.
 import { type Cell, type PageColumn, pageJson } from "@acme/protocol/dashboard";
 import { detailColumns, jsonText, type OpenTable, pythonText } from "@acme/runs";
 import { shortenMiddle } from "@acme/runtime/text";

@@ -45,7 +45,7 @@ export async function readPageCalls(
   };
 }
 
-/** As many as `_joblib/_search.py` puts into the file's name. */
+/** The number of digits of the inputs' hash that `_joblib/_search.py` puts into the name of a search's record. */
 const hashDigits = 16;
 
 function readSearchRecord({ paths, run }: StoredRun): SearchRecord | undefined {
@@ -53,7 +53,7 @@ function readSearchRecord({ paths, run }: StoredRun): SearchRecord | undefined {
   return orElse(() => readJson<SearchRecord>(join(paths.folder, ".acme", file)), undefined);
 }
 
-/** Up to 0.5.0 the journal had no causes, but Python's tracebacks had. */
+/** Returns the cause of a call's error. Journals up to 0.5.0 lack it, so it is then taken from the error file. */
 function readCause({ paths }: StoredRun, { id, failure }: CallState): string | undefined {
   if (failure === undefined || failure.cause !== undefined) return failure?.cause;
   const path = errorFilePath(paths, id);

@@ -1,4 +1,5 @@
-// Guesses whether a run repeats each setting, and averages its results over all calls of a setting.
+// A run may repeat each setting (a combination of inputs) with several seeds or folds. `summarizeRepetitions`
+// detects this by the names of the inputs, and gives the HTML report each setting's means with 95 % margins.
 import type { Cell, Mean, PageColumn, Repetitions } from "@acme/protocol/dashboard";
 import { groupBy, numberIn } from "@acme/runtime/values";
 import type { PageTable } from "./page-table.js";
@@ -19,7 +20,7 @@ export function summarizeRepetitions(table: PageTable): Repetitions | undefined 
   const inputs = varyingInputs.filter((column) => !repetitionColumns.includes(column));
   const settingKey = (row: number) => JSON.stringify(inputs.map(({ values }) => values[row]));
   const settings = [...groupBy([...table.standardColumn("call").keys()], settingKey).values()];
-  // In a random search, each setting has a seed of its own.
+  // Require two calls per setting on average. A random search has a seed column too, but repeats nothing.
   if (2 * settings.length > table.count) return undefined;
   const results = table.columns.filter(
     ({ role, values }) =>

@@ -1,4 +1,5 @@
-// Ranks the rows of a run by importance, and selects those that fit into its report.
+// The HTML report of a large run has room for only a sample of its calls. `rowsByPriority` ranks the rows by
+// importance, and `rowsThatFit` cuts that list at the report's size limit.
 import type { Cell } from "@acme/protocol/dashboard";
 import { numberIn } from "@acme/runtime/values";
 import { reportLimits } from "./limits.js";

@@ -1,6 +1,6 @@
-// Collects the provenance of a run for its report: commands, code hash, versions, seed and requested
-// resources. Reports get shared, so only selected fields are included, and never source code or the values
-// of variables.
+// Collects the provenance of a run for its HTML report. `readRunOrigin` returns its commands, code hash, versions
+// and seed, and `readRequestedLimits` the time and memory that it requested. Reports get shared, so only selected
+// fields are included, and never source code or the values of variables.
 import { relative } from "node:path";
 import { parseBytes, parseDurationMs } from "@acme/config";
 import type { RequestedLimit, ResultsPage } from "@acme/protocol/dashboard";

@@ -1,4 +1,5 @@
-// Computes the means, ranks and best candidate of a search as scikit-learn does for `cv_results_`.
+// For the HTML report of a scikit-learn parameter search, `summarizeSearch` computes the mean scores, the ranks and
+// the best candidate. They must match scikit-learn's own `cv_results_`, down to the rounding of sums.
 import type { Candidate, Cell, Search } from "@acme/protocol/dashboard";
 import { numberIn } from "@acme/runtime/values";
 import type { Fits, SearchColumns } from "./fits.js";
@@ -21,9 +22,10 @@ export function summarizeSearch(
 ): Search | undefined {
   if (search === undefined || search.scores.length === 0) return undefined;
   const { folds, candidateColumn } = search;
-  const decides = ({ metric }: SearchColumns["scores"][number]) =>
+  // The best candidate is chosen by the only metric, or by the one that `refit` names.
+  const isDecisive = ({ metric }: SearchColumns["scores"][number]) =>
     metric === undefined || metric === record?.refit;
-  const scores = search.scores.toSorted((a, b) => Number(decides(b)) - Number(decides(a)));
+  const scores = search.scores.toSorted((a, b) => Number(isDecisive(b)) - Number(isDecisive(a)));
   const status = table.standardColumn("status");
   const rowsOfCandidates = Array.from({ length: table.count / folds }, (_, index) =>
     Array.from({ length: folds }, (_, fold) => index * folds + fold),
@@ -43,13 +45,14 @@ export function summarizeSearch(
   const rankOf = (one: Candidate) => one.scores[0]?.rank ?? all.length + 1;
   const ranked = all.toSorted((a, b) => rankOf(a) - rankOf(b));
   const candidates = ranked.slice(0, reportLimits.candidates).sort((a, b) => a.index - b.index);
+  // Returns the index of the best candidate, or the reason why none can be named.
   const findBest = (): Search["best"] => {
     if (all.some(({ unfinishedFits }) => unfinishedFits > 0)) return "unfinished";
     if (tracebacks.size === table.count) return "failed";
     if (record === undefined) return "unrecorded";
     if (record.isRound) return "round";
     if (record.hasOwnChoice) return "function";
-    return scores.some(decides) ? (ranked[0] as Candidate).index : "metrics";
+    return scores.some(isDecisive) ? (ranked[0] as Candidate).index : "metrics";
   };
   return {
     folds,
@@ -95,7 +98,7 @@ const meanOf = (values: readonly number[]): number => numpySum(values) / values.
 /** NumPy adds in this many lanes, and halves a list that is longer than a block. */
 const [lanes, blockLength] = [8, 128];
 
-/** Adds in NumPy's order. Scores often tie but for rounding, and the last bit then decides the best. */
+/** Adds in NumPy's order. Scores often tie but for rounding, and the last bit then isDecisive the best. */
 function numpySum(values: readonly number[]): number {
   const { length } = values;
   const add = (sum: number, value: number) => sum + value;

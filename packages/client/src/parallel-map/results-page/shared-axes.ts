@@ -1,5 +1,6 @@
 // Finds the arrays that serve as the axis of others, such as `freqs` beside a spectrum: they are strictly
-// monotonic, and the same in all previewed calls.
+// monotonic, and the same in all previewed calls. The HTML report plots the others against them. Call
+// `SharedAxes.preview` for each call, and then `finish` once.
 import type { ArrayPreview } from "@acme/protocol/dashboard";
 import type { NumericArray } from "@acme/runs";
 import { createArrayPreview } from "./array-preview.js";

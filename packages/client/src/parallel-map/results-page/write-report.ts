@@ -1,5 +1,6 @@
 // Writes the report of a run as one HTML file, using only the run folder. The page template comes from the
-// dashboard package.
+// dashboard package. `writeReport` is the entry point, and `buildResultsPage` collects the page's data from the
+// other files in this folder.
 
 import { open, readFile } from "node:fs/promises";
 import { createRequire } from "node:module";

@@ -1,6 +1,6 @@
-// Reruns one call of a stored run in this process, for `acme debug`. It uses the same task as workers do,
-// but with the current code and the user's terminal, and stores no result or log. Changes the process's
-// working directory and environment.
+// `debugCall` reruns one call of a stored run in this process, for `acme debug`. It uses the same task as workers
+// do, but with the current code and the user's terminal, and stores no result or log. Changes the process's working
+// directory and environment.
 
 import { inspect } from "node:util";
 import { callAttachedPython, runAttachedProgram } from "@acme/calls";

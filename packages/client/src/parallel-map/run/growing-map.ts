@@ -56,8 +56,8 @@ export class GrowingMap implements Growth {
     const { options } = definition;
     const signal = AbortSignal.any([this.#failure.signal, options.signal ?? []].flat());
     const onOutput = options.output === "memory" ? parts.onOutput : undefined;
-    const own = { ...definition, onOutput, options: { ...options, signal } };
-    const run = new MapRun<unknown, Output>(own, this);
+    const adapted = { ...definition, onOutput, options: { ...options, signal } };
+    const run = new MapRun<unknown, Output>(adapted, this);
     this.ended = this.#reportOutcomes(run).finally(() => parts.cluster.leave(this));
   }
 
@@ -69,7 +69,7 @@ export class GrowingMap implements Growth {
   /** @param calls - each with what a Python process needs to make it */
   submit(calls: readonly (readonly [SubmittedCall, carried: object])[]): void {
     this.#submissions = this.#submissions
-      .then(() => this.#take(calls))
+      .then(() => this.#answerOrEnqueue(calls))
       .catch((error: unknown) => this.#failure.abort(error));
   }
 
@@ -99,7 +99,7 @@ export class GrowingMap implements Growth {
     this.#parts.cluster.provide(this, client);
   }
 
-  async #take(calls: readonly (readonly [SubmittedCall, object])[]): Promise<void> {
+  async #answerOrEnqueue(calls: readonly (readonly [SubmittedCall, object])[]): Promise<void> {
     const positions = await this.#stored?.place(calls.map(([call]) => call));
     const missing: [number, CallArgs][] = [];
     const found: [id: number, position: number][] = [];

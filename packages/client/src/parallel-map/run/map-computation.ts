@@ -1,6 +1,6 @@
-// Drives one session (a start or resume) of a map. Validates the options, opens the folder, gets a cluster,
-// runs the calls and finishes the container (the HDF5 file with all results), cleaning up if a step fails.
-// `call-dispatcher.ts` sends the calls.
+// Drives one session (a start or resume) of a map, for `MapRun`. The constructor validates the options. `run` opens
+// the folder, gets a cluster, runs the calls and finishes the container (the HDF5 file with all results), cleaning
+// up if a step fails. `plan` only reports what an update would do. `call-dispatcher.ts` sends the calls.
 
 import { fileNameOf, type HashFiles } from "@acme/runs";
 import { standardError } from "@acme/runtime";
@@ -195,7 +195,7 @@ export class MapComputation {
       // On Dask's workers each call is a separate task.
       if (python === undefined) this.#rules = { ...this.#rules, neverBatch: true };
       else {
-        // The user may edit them while the workers start.
+        // Read the modules now, since the user may edit them while the workers start.
         const sources = writesFiles(options.output ?? "files") ? undefined : currentSources(fn);
         this.definition = { ...this.definition, sources, options: { ...options, python } };
       }
@@ -267,8 +267,8 @@ export class MapComputation {
     const local = coordinator ? batchSystem === undefined : options.local;
     const request = { ...clusterRequest, kept, batchSystem };
     const shared = await this.#growth?.sharedClient();
-    const given = shared && { client: shared };
-    const cluster = { ...options, ...given, local, clusterRequest: request, signal: stop };
+    const reused = shared && { client: shared };
+    const cluster = { ...options, ...reused, local, clusterRequest: request, signal: stop };
     const start = { definition: this.definition, started: await this.#prestarted };
     this.#prestarted = undefined;
     await withClient({ ...cluster, ...start }, async (client, { origin, isOwn }, release) => {

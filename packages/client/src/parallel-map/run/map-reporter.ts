@@ -34,7 +34,7 @@ interface ReportedRun {
     | undefined;
 }
 
-/** Whether workers can sample the calls. Without an interpreter, Python calls run on Dask's workers, which can. */
+/** Whether the profiler can sample the calls: JavaScript functions, and Python functions on Dask's workers. */
 export const isProfiled = ({ fn, options }: MapDefinition): boolean =>
   getPythonInfo(fn) === undefined ? commandSpec(fn) === undefined : options.python === undefined;
 
@@ -112,7 +112,7 @@ export class MapReporter {
     const { calls } = this.#run;
     const map = calls.mapId;
     if (map === undefined || this.#hasEnded) return [];
-    // The news are sent even if the scheduler does not answer this.
+    // The status is sent even if the scheduler does not answer this.
     const indexes = await this.#callScheduler({ op: "longest_calls", map }).catch(() => []);
     return (indexes as number[]).flatMap((index) => {
       const inputs = calls.inputsOf(index);

@@ -1,4 +1,5 @@
-// Tells how a map has ended: its advice, warnings and failures, and where its results are.
+// Reports the end of a map to the user. `reportOutcome` prints its advice, its warnings and where its results are,
+// and prints or throws its failures. `printFinalCounts` is for a map that a signal has interrupted.
 import type { MapRules } from "../core/state.js";
 import type { CallDispatcher } from "../dispatch/call-dispatcher.js";
 import type { MapFailure } from "../errors/map-errors.js";
@@ -34,7 +35,7 @@ export function reportOutcome(ending: RunEnding, closeError: DeferredError): voi
   if (session !== undefined) printer.printLinksNote(session);
   showWarnings(ending);
   if (warnedText !== undefined) printer.print(warnedText, "WARNING");
-  // Whoever has submitted a call has got its error.
+  // A growing map has already passed each error to the submitter of the call.
   if (report.failed > 0 && !definition.inputs.growing) {
     const run = {
       ...report.failureSummary,

@@ -1,5 +1,5 @@
-// Runs trial calls of a map on this machine: one call in this process, or a few in a worker to estimate
-// time and memory. Their results are discarded.
+// Runs trial calls of a map on this machine, to measure time and memory before the real run. `dryRun` makes one
+// call in this process, and `estimateMap` makes a few in a local worker. Their results are discarded.
 import { randomInt } from "node:crypto";
 import { awaitResult, type CallJob, CurrentCall, programContext, UsageMeter } from "@acme/calls";
 import { LocalCluster } from "@acme/cluster";
@@ -214,6 +214,7 @@ function summarizeEstimate(
     seconds,
     coreHours: (count * seconds) / 3_600,
     sampled,
+    // `toMeasurement` marks a call that timed out with a memory of 0.
     cut: sampled.filter((_, at) => measures[at]?.memoryBytes === 0),
   };
 }

@@ -1,6 +1,6 @@
-// Commits a run's plan, which says what to keep and what to recompute. Every existing result first gets its
-// own file and journal entry, so that the container (the HDF5 file with all results) can be replaced
-// without loss. Then the run's records are switched to the new plan.
+// `acceptRun` commits a run's plan, which says what to keep and what to recompute. Every existing result first gets
+// its own file and journal entry, so that the container (the HDF5 file with all results) can be replaced without
+// loss. Then the run's records are switched to the new plan.
 
 import { rename } from "node:fs/promises";
 import { basename } from "node:path";
@@ -87,6 +87,7 @@ export async function acceptRun(
   }
 }
 
+/** Renames the old container if it holds the only copy of some results, so that the new one does not replace it. */
 async function keepContainer({
   state,
   calls,

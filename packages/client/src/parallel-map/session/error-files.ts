@@ -31,6 +31,7 @@ export class ErrorFiles {
     }
   }
 
+  /** Queues the write. The file is named after the call's number, which is its `taskId` or else its position. */
   writeFailure({
     index: position,
     taskId: index = position,

@@ -1,4 +1,5 @@
-// Checks that workers can see and write to the run folder. The check is submitted before any call.
+// Workers write results directly into the run folder, so they must share its file system. `checkFolderAccess`
+// checks that they can see and write to the folder. The check is submitted before any call.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type FolderSign, type FolderView, viewFolder } from "@acme/calls";

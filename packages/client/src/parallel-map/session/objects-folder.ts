@@ -1,5 +1,6 @@
-// Creates the folder for the pickles of a Python map. They are written before the map is opened, so the
-// run is claimed here already. Otherwise `tidy` or another map could delete them as unused.
+// `makeObjectsFolder` creates the folder for the pickles of a Python map. They are written before the map is
+// opened, so the run is claimed here already. Otherwise `tidy` or another map could delete them as unused. A map
+// without a run folder gets a temporary folder instead.
 
 import { mkdir, mkdtemp } from "node:fs/promises";
 import { homedir } from "node:os";
@@ -90,7 +91,7 @@ async function makeTemporaryFolder(): Promise<ObjectsFolder> {
   return { folder: null, name: null, objects, release };
 }
 
-/** The token goes last, so that a folder whose removal was cut short is still known as abandoned. */
+/** Removes the owner token last, so that a half-removed folder can still be recognized as abandoned. */
 async function removeTemporaryFolder(folder: string): Promise<void> {
   for (const name of await namesIn(folder).catch(() => []))
     if (!isTokenName(name)) await cleanUp(join(folder, name));

@@ -1,7 +1,7 @@
-// Opens the run of a map: becomes its owner and computes a plan (what to keep and recompute), without any
-// change visible to readers. The plan is accepted later, once the function and cluster have been checked,
-// so that a rejected update loses no results. The coordinator of a detached run does not plan; it continues
-// the plan that was accepted at submission.
+// `openRun` opens the run of a map: becomes its owner and computes a plan (what to keep and recompute), without any
+// change visible to readers. The plan is accepted later, once the function and cluster have been checked, so that a
+// rejected update loses no results. The coordinator of a detached run does not plan; it continues the plan that was
+// accepted at submission.
 
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -42,6 +42,9 @@ import {
   planRun,
   resolveRunPaths,
 } from "./plan-run.js";
+
+/** As `checksSinceMs`, a time before any file was written, so that every result file is verified. */
+const checkAllFiles = -1;
 
 /** A run that this process owns. */
 export interface OwnedRun {
@@ -108,7 +111,7 @@ async function openWithNewPlan(
     isComplete(proposal) && !map.inputs.isLazy && (await isContainerCurrent(map, state));
   if (!isSettled && copiesResults(map, storedRun, proposal.calls)) {
     // Verify every result file, so that a damaged file is not copied over a good result in the container.
-    const calls = await loadAllCalls(state, -1);
+    const calls = await loadAllCalls(state, checkAllFiles);
     const isIntact = calls.every(({ broken }) => broken === undefined);
     const isSame = isIntact && calls.every((one, k) => !one.newest === !proposal.calls[k]?.newest);
     const plan = isSame ? compared.plan : await compared.planFor(calls);
@@ -144,7 +147,7 @@ async function openWithNewPlan(
 async function openWithAcceptedPlan(map: MapOnDisk, storedRun: StoredRun): Promise<PlannedRun> {
   const state = await RunState.load(storedRun);
   let calls = await loadAllCalls(state, state.lastWriteMs);
-  if (copiesResults(map, storedRun, calls)) calls = await loadAllCalls(state, -1);
+  if (copiesResults(map, storedRun, calls)) calls = await loadAllCalls(state, checkAllFiles);
   const kept = new Map<number, StoredResult>();
   for (const { at, result } of calls) if (at !== undefined && result) kept.set(at, result);
   const isContainerComplete = kept.size === state.count && (await holdsAllResults(state));
@@ -166,12 +169,14 @@ const holdsAllResults = async (state: RunState): Promise<boolean> =>
 export const deletesPayload = ({ options }: MapOnDisk, { output }: RunFile): boolean =>
   options.cleanupPayload === true || output === "single";
 
+/** Whether finishing the container will copy the existing results into it, instead of linking to their files. */
 function copiesResults(map: MapOnDisk, { run }: StoredRun, calls: readonly CallState[]): boolean {
   const results = calls.flatMap(({ newest }) => newest?.written ?? []);
   const isLinked = map.options.container === "linked";
   return results.length > 0 && (deletesPayload(map, run) || isCopied(run, results, isLinked));
 }
 
+/** Whether the container is whole and has this map's attributes, apart from those that vary with each session. */
 async function isContainerCurrent(map: MapOnDisk, state: RunState): Promise<boolean> {
   const { run, paths } = state.storedRun;
   if (deletesPayload(map, run) || !(await state.held())?.isWhole) return false;

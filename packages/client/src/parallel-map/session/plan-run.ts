@@ -53,6 +53,7 @@ export interface MapOnDisk extends MapInFolder {
   readonly hashOnWorkers: HashFiles;
 }
 
+/** The serialized function and inputs of a map. This is unrelated to packs of results. */
 export interface PackedMap
   extends Pick<ComparisonInput, "code" | "inputs">,
     Pick<MapDefinition["inputs"], "requests"> {
@@ -223,6 +224,7 @@ export function needsRevision({ state, calls, compared }: ProposedPlan): boolean
   return compared.calls.isRevised || compared.plan.isRevised || migrates || replacesLost;
 }
 
+/** Returns the hashes of earlier code versions that have kept results and differ from this one only harmlessly. */
 function equalVersions({ versions, plan, code, files }: Comparison): string[] {
   const { version } = code.ofPlan;
   const isEqual = ([revision, codeHash]: Comparison["versions"][number]) =>

@@ -66,7 +66,10 @@ export function recordListings(record: FileRecord, files: RunFiles, revision: nu
   }
 }
 
-/** The versions of the code that a later plan may compare with its own: of results, outputs and acceptances. */
+/**
+ * Returns the code versions that a later plan may compare with its own: those behind results, output files and
+ * accepted changes, and this plan's. Each is a pair of revision and code hash; this plan's has the placeholder -1.
+ */
 function codesInUse({ versions, code, record, files }: Comparison): Comparison["versions"] {
   const { observations, codeAt } = files.evidence;
   const writers = [...observations.outputs.values()].flatMap((one) => one.writers);
@@ -82,7 +85,7 @@ function codesInUse({ versions, code, record, files }: Comparison): Comparison["
   ];
 }
 
-/** The hashes of the module texts of those versions. */
+/** Returns the hashes of the stored module texts that the code versions of `codesInUse` still need. */
 export function textsToKeep(compared: Comparison): Set<string> {
   const { record, files } = compared;
   const modules = codesInUse(compared).flatMap(([revision, codeHash]) => [

@@ -1,5 +1,6 @@
-// Collects warnings about the results of a run, and stores them in `run.json` so that later readers see
-// them too.
+// Collects warnings about the results of a run, and stores them in `run.json` so that later readers see them too.
+// `warningsOfPlan` selects the stored warnings that still apply, and `RunFileWriter` stores new ones during a
+// session. `damageWarnings` and `fileCountWarnings` are only printed.
 
 import { isDeepStrictEqual } from "node:util";
 import {

@@ -1,5 +1,6 @@
-// Manages the container (the HDF5 file with all results of a run) while a map runs. It is created at the
-// start, so that results can be read early, and finished with the results that exist at the end.
+// Manages the container (the HDF5 file with all results of a run) while a map runs. It is created at the start, so
+// that results can be read early, and finished with the results that exist at the end. A session calls `begin`,
+// `add` for each result, and `finish`.
 
 import { join } from "node:path";
 import { type Attributes, inspectFile, syncFolder } from "@acme/hdf5";

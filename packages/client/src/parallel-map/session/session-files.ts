@@ -80,8 +80,11 @@ export const hashOnWorkers =
 const storedSources = ({ paths }: OwnedRun["storedRun"], { watched }: FileRecord): Source[] =>
   (watched?.sources ?? []).map(([path, sha256]) => storedSource(paths, path, sha256));
 
-/** A command's variables are known from its text. A function's are found by its calls, which then fail. */
-function assertNoneLost({ fn, program }: MapOnDisk, { entries }: MapSettings): void {
+/**
+ * Throws if a command uses an environment variable whose value was lost. A command's variables are known from its
+ * text. A function's are not, so its calls fail when they read such a variable.
+ */
+function assertNoLostVariable({ fn, program }: MapOnDisk, { entries }: MapSettings): void {
   // A batch script checks what it has inherited itself.
   if (commandSpec(fn)?.script) return;
   const lost = entries.find(([kind, name]) => kind === "variable" && program?.lost.includes(name));
@@ -116,9 +119,9 @@ export class SessionFiles {
     const accepted = new Set(
       record.acceptances.flatMap(({ states }) => states.map(([, path]) => path)),
     );
-    const isDue = (path: string) =>
+    const needsHash = (path: string) =>
       record.table.latest(path) !== undefined || accepted.has(path) || isLeft(path);
-    this.#smallFileHashing = files?.survey.hashRest(isDue) ?? Promise.resolve([]);
+    this.#smallFileHashing = files?.survey.hashRest(needsHash) ?? Promise.resolve([]);
   }
 
   /** Nothing is written before {@link save}. @throws NoRunError if a coordinator lacks a stored module */
@@ -135,7 +138,7 @@ export class SessionFiles {
       plan: { pending, staleOutputs },
       lookedMs,
     } = planned.compared;
-    if (pending.length > 0) assertNoneLost(map, files.settings);
+    if (pending.length > 0) assertNoLostVariable(map, files.settings);
     recordPlan(map, planned.compared, storedRun.run.revision ?? 0);
     const modules = new Set([...codeFiles.modules, ...files.evidence.observations.modulePaths()]);
     const sources = runsStoredModules(map)
@@ -336,6 +339,7 @@ export class SessionFiles {
     return new Set([...blocking.values(), ...doubtful.values()].flat());
   }
 
+  /** Plans the run again without applying the plan, to learn which results are now outdated or doubtful. */
   #review(results: ReadonlyMap<number, ResultInfo>, { evidence, ofMap }: RunFiles) {
     const { storedRun } = this.#run;
     const { revision = 0, code } = storedRun.run;

@@ -1,4 +1,6 @@
-// Holds what writes a session's records in the background, and ends those writers in the right order.
+// A session (one start or resume of a run) writes its journal, error files, warnings and provenance in the
+// background. `SessionWriters` holds those writers for `RunSession`. Its `release` waits for them in the right
+// order, before another process may take the run.
 
 import {
   dropCopied,

@@ -67,7 +67,10 @@ export class StoredCalls {
     return this.#values.inFolder(paths.payload, position, done.get(position) as WrittenResult);
   }
 
-  /** The program goes on after the plan, and may rewrite a file before it submits the call that reads it. */
+  /**
+   * Updates `#changedCalls` if a file that these calls used has changed. The user's program keeps running after the
+   * plan, and may rewrite a file before it submits the call that reads it.
+   */
   async #lookForChanges(positions: readonly number[]): Promise<void> {
     const { planned, kept } = this.#session.opened;
     if (planned === undefined) return;

@@ -18,7 +18,7 @@ export class CallReads {
         const flag = (constants.O_WRONLY | constants.O_APPEND) as never;
         appendFileSync(recordFile, `O\0${name}\0${state}\0`, { flag });
       } catch {
-        // As for the library, this mode says that a record was lost.
+        // Mode 0o700 marks the file as having lost a record. The observer library uses the same convention.
         orElse(() => chmodSync(recordFile, 0o700), undefined);
       }
     };

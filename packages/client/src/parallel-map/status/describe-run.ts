@@ -1,4 +1,5 @@
-// Summarizes a run folder without changing it: its progress, failures and warnings.
+// Summarizes a run folder without changing it: its progress, failures and warnings. `describeRun` is the entry
+// point. It returns a `RunDescription`, which `describeCalls` assembles.
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
-// The files through which the processes of a detached run communicate. Each file has one writer at a time.
-// Public records are in the run folder; the environment and the job records are in a private folder below
-// ACME_HOME.
+// The files through which the processes of a detached run communicate. Each file has one writer at a time. Public
+// records are in the run folder; the environment and the job records are in a private folder below ACME_HOME. This
+// file has their types, then their paths and the functions that read and write them.
 
 import { randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
@@ -95,6 +95,7 @@ export interface RunEnd {
   readonly cause?: string | undefined;
 }
 
+/** The content of each public record, by the suffix of its name: `detached<suffix>.json`. */
 interface RecordTypes {
   readonly "": Submission;
   readonly "-state": CoordinatorState;

@@ -1,4 +1,5 @@
-// Reads what the commands need to know about a run of `acme sbatch`. No stored code is executed.
+// In a run of `acme sbatch`, users know a call by its index in `--array`, and not by its number. This file reads
+// those indices, and the command that started a run, from the run folder. No stored code is executed.
 import { findRun, type StoredRun, sessionsIn, taskIdAt, type WhichRun } from "@acme/runs";
 import { getArrayIndices } from "../report/call-names.js";
 import { restoreInputs } from "../rerun/restore-run.js";
@@ -8,7 +9,7 @@ import { storedCommand } from "../rerun/stored-code.js";
 export async function storedArrayIndices(
   storedRun: StoredRun,
 ): Promise<readonly number[] | undefined> {
-  // Scripts are always packed, which spares most other runs the reading of their code.
+  // Runs of batch scripts are always packed, so the stored code of other runs need not be read.
   if (storedRun.run.output !== "packed") return undefined;
   try {
     if ((await storedCommand(storedRun))?.script === undefined) return undefined;

@@ -1,4 +1,5 @@
-// Determines the status of a detached run from its records and the batch system.
+// `getDetachedStatus` determines whether a detached run is waiting, running or has ended. A recorded end decides.
+// Without one, `inspectRun` infers the state from the batch system's jobs, the run's owner and its heartbeat.
 import { readFile } from "node:fs/promises";
 import { isOwned } from "@acme/runs";
 import { readHeartbeat } from "@acme/runs/heartbeat";
@@ -98,7 +99,7 @@ interface Counts {
   readonly missing: number;
 }
 
-/** Counts without the calls that are left out, which the run's records do not tell from the others. */
+/** Counts only the calls of this submission. The run's own records would count left-out calls as missing. */
 function countsWithoutSkipped(run: Submission): Counts {
   const { calls, done, failed } = readProgress(run);
   return { ended: done + failed, missing: calls - done - failed };
@@ -182,6 +183,7 @@ async function inspectRun(
 
 const isJobRunning = ({ state }: RunJob): boolean => state === "running";
 
+/** Whether the run's background process on the submitting machine is alive. It owns the private folder. */
 async function hasSupervisor({ kept, keptElsewhere }: VerifiedSubmission): Promise<boolean> {
   if (await isOwned(kept.folder)) return true;
   if (keptElsewhere === undefined) return false;

@@ -1,4 +1,4 @@
-// Explains what a detached run is waiting for and what the user can do, based on its jobs and records.
+// `explainWait` says what a detached run is waiting for and what the user can do, based on its jobs and records.
 import { formatClock, pluralize } from "@acme/runtime/text";
 import type { RunJob, SubmitObstacle } from "../../kept-cluster.js";
 

@@ -1,6 +1,7 @@
-// Stores the submissions that wait for a detached run to end, such as further indices of an array. Each is
-// a command in a file of its own. The files are private, since they hold an environment, and they outlast the
-// run's private folder.
+// Stores the submissions that wait for a detached run to end, such as further indices of an array. Each is a
+// command in a file of its own. The files are private, since they hold an environment, and they outlast the run's
+// private folder. `addWaiting` stores one. To start it, a process calls `claimOldestWaiting`, runs the command, and
+// calls `removeWaiting`.
 import { hash, randomUUID } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
