@@ -133,6 +133,9 @@ test("leases and locks exclude others, and are released when their client is gon
       return inside--;
     });
   expect(await Promise.all([one, two, one, two].map(alone))).toEqual([1, 1, 1, 1]);
+  const late = () => new Lock("lock", two).use(() => (inside += 1), { timeoutMs: 20 });
+  await expect(new Lock("lock", one).use(late)).rejects.toMatchObject({ code: "TIMEOUT" });
+  expect(inside).toBe(0);
 
   const dying = await Client.connect(cluster);
   const short = { leaseTimeoutMs: 1_000 };

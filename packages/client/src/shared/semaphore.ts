@@ -5,7 +5,7 @@ import { checkOptions, wrongArgument } from "@acme/protocol";
 import { timerMsMax } from "@acme/runtime";
 import type { Client } from "../client.js";
 import { type ClientOption, clientFromArgument, splitClientOptions } from "../current-client.js";
-import { FutureUseError } from "../errors.js";
+import { FutureUseError, WaitTimeoutError } from "../errors.js";
 import type { AllOptions } from "../known-options.js";
 import { clientLimits } from "../limits.js";
 import type { WaitOptions } from "../shell/limited.js";
@@ -107,8 +107,9 @@ export class Semaphore extends Shared {
   }
 
   /** Runs a function while holding a lease. @throws WaitTimeoutError, and what `work` throws */
-  async use<R>(work: () => R | Promise<R>, options: Pick<WaitOptions, "signal"> = {}): Promise<R> {
-    await this.acquire(options);
+  async use<R>(work: () => R | Promise<R>, options: WaitOptions = {}): Promise<R> {
+    if (!(await this.acquire(options)))
+      throw new WaitTimeoutError(`acquiring ${this.name}`, options.timeoutMs as number);
     try {
       return await work();
     } finally {
