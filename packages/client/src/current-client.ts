@@ -1,5 +1,7 @@
-// Tracks the current (default) client, and provides the functions that set it up or use it. The list of
-// clients is stored under a global symbol, so that two copies of this package share it.
+// The current client is the one that maps use if they are given none. This file has, in order: helpers that read a
+// `client` argument, `currentClient` and `setCurrentClient`, the public `localClusterSetup` and `clusterCleanup`, and
+// `compute` for delayed calls. The list of clients is stored under a global symbol, so that two copies of this
+// package share it.
 import { LocalCluster } from "@acme/cluster";
 import { checkOptions, wrongArgument } from "@acme/protocol";
 import { standardError } from "@acme/runtime";

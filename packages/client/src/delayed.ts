@@ -1,5 +1,5 @@
-// Implements `delayed()`, and defines the types that allow a future wherever its value is allowed.
-// fixtures/types.typecheck.ts tests these types.
+// `delayed()`, at the end of this file, makes a function lazy: calling it returns a `Delayed` node of a task graph.
+// The types before it allow a future wherever its value is allowed. fixtures/types.typecheck.ts tests them.
 import type { InspectOptions } from "node:util";
 import { checkOptions, expectKind, type TaskKey } from "@acme/protocol";
 import type { Future } from "./future.js";

@@ -1,5 +1,6 @@
-// Implements `Future`, a handle to a task's result. It is deliberately not thenable, so that a stray
-// `await` cannot fetch gigabytes by accident.
+// Implements `Future`, a handle to a task's result. It is deliberately not thenable, so that a stray `await` cannot
+// fetch gigabytes by accident. Its state is in `FutureState`, which comes first. After the class come helpers that
+// take lists of futures, such as `cancelFutures` and `fireAndForget`.
 import type { InspectOptions } from "node:util";
 import { displayAs } from "@acme/cluster";
 import { checkOptions, type TaskKey, wrongArgument } from "@acme/protocol";
@@ -59,7 +60,7 @@ class FutureState {
   }
 
   /**
-   * Calls `done` once the task has settled, and returns a function that stops waiting.
+   * Calls `callback` once the task has settled, and returns a function that stops waiting.
    *
    * @param isAwaited - whether the program is waiting; if the program is itself a task, it then secedes
    */

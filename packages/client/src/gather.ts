@@ -1,5 +1,5 @@
-// Fetches every future in a nested structure and rebuilds the structure with the results. values.ts does
-// the fetching.
+// Implements `Client.gather`: fetches every future in a nested structure, and rebuilds the structure with the
+// results. values.ts does the fetching.
 import { checkOptions } from "@acme/protocol";
 import type { Gathered } from "./delayed.js";
 import { ArgumentError } from "./errors.js";

@@ -1,5 +1,6 @@
-// Queries the scheduler about tasks and workers, and retires, restarts or waits for workers. Replies keep
-// Dask's structure.
+// Implements the methods of `Client` that inspect and manage the cluster. Generic queries about tasks and workers
+// come first, then `schedulerInfo`, `health`, `retireWorkers`, `restart`, `waitForWorkers` and `versions`. Replies
+// keep Dask's structure.
 import { setTimeout as delay } from "node:timers/promises";
 import {
   checkOptions,
@@ -89,6 +90,7 @@ export interface SchedulerInfo {
   readonly totalMemoryBytes: number;
 }
 
+/** @param nWorkers - how many workers to list, or -1 for all */
 export async function schedulerInfo(
   session: Session,
   nWorkers = -1,

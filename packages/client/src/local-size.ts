@@ -1,4 +1,5 @@
-// Sizes a local cluster so that the calls running at once fit the machine's CPUs, memory and GPUs.
+// `localSize` sizes a local cluster so that the calls running at once fit the machine's CPUs, memory and GPUs.
+// `thisMachine` measures those.
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import type { LocalClusterOptions } from "@acme/cluster";

@@ -1,5 +1,6 @@
-// Checks a program's calls before any of them starts. Rejects placeholders that no input fills, and log
-// files shared by several calls, whose output would be interleaved or lost.
+// `checkProgramCalls` checks a program's calls before any of them starts. It rejects placeholders that no input
+// fills, log files shared by several calls (whose output would be interleaved or lost), and a batch script whose
+// variables have changed. `findSharedOutput` guesses whether all calls write the same output file.
 
 import {
   type BuiltinValues,
@@ -34,6 +35,7 @@ export function checkProgramCalls(spec: CommandSpec, calls: MapCalls): void {
   if (log !== null && count > 1) rejectSharedLog(log, cwd ?? [], calls);
 }
 
+/** Rejects `{taskId}` for calls that have no numbers, unless an input may have a field of that name. */
 function rejectTaskIdMisuse(spec: CommandSpec, inputs: readonly unknown[]): void {
   if (!inputs.every(isPlainData) || inputs.some((one) => isPlainObject(one) && "taskId" in one))
     return;

@@ -1,11 +1,12 @@
-// Finds a last command of a shell script whose success would hide a failure before it.
+// A shell script exits with the status of its last command. If that is a harmless one, as in `fit; echo done`, a
+// failed call looks successful. `findMaskingCommand` detects such an ending.
 import type { SyntaxNode } from "unbash";
 import { childrenOf, parseShell } from "./shell-syntax.js";
 
 const maskingCommand =
   /^(echo|printf|date|rm|sleep|wait|cd|popd|exit 0|(?:conda |source )?deactivate)(?: |$)/;
 
-/** @internal Returns the name of that command, if the script has one and does not stop at failures. */
+/** @internal Returns the name of a last command that hides failures. Undefined if there is none, or with `set -e`. */
 export function findMaskingCommand(text: string): string | undefined {
   if (!/^#!.*sh\b/.test(text) || /^#!.*\s-\w*e/.test(text)) return undefined;
   const script = parseShell(text);

@@ -1,7 +1,9 @@
-// Finds the places in a shell script where bash would evaluate an input as code.
+// Bash runs some values as code even if they are quoted: in `eval`, in arithmetic, and in `sh -c`. An input of a call
+// that reaches such a place could run commands. `findEvaluatedInput` searches a script for these places.
 import type { Command, SyntaxNode, TestExpression, Word } from "unbash";
 import { childrenOf, parseInPieces } from "./shell-syntax.js";
 
+/** A piece of text that bash evaluates, with the name of the construct for messages. */
 type Evaluation = readonly [construct: string, code: string];
 
 /**
@@ -12,10 +14,11 @@ type Evaluation = readonly [construct: string, code: string];
  */
 export function findEvaluatedInput(script: string, input: RegExp): string | undefined {
   const nodes = parseInPieces(script).flatMap(withDescendants);
-  const holders = new Set<string>();
+  const inputVariables = new Set<string>();
   const hasInput = (text: string) =>
-    input.test(text) || text.split(/\W+/).some((word) => holders.has(word));
-  for (const [name, value] of nodes.flatMap(assignmentsIn)) if (hasInput(value)) holders.add(name);
+    input.test(text) || text.split(/\W+/).some((word) => inputVariables.has(word));
+  for (const [name, value] of nodes.flatMap(assignmentsIn))
+    if (hasInput(value)) inputVariables.add(name);
   return nodes.flatMap(evaluationsIn).find(([, code]) => hasInput(code))?.[0];
 }
 

@@ -1,6 +1,7 @@
-// Fetches results once the program waits for them, unless they arrived inline (in the message that reports
-// the finished task). Keys are batched into gather requests, which are retried with backoff up to
-// `clientLimits.failedGathers` times.
+// Fetches results once the program waits for them, unless they arrived inline (in the message that reports the
+// finished task). Keys are batched into gather requests, which are retried with backoff up to
+// `clientLimits.failedGathers` times. step.ts passes events to the handlers here, and calls `requestGathers` at the
+// end of each step.
 import { type Serialized, type TaskKey, wireKey } from "@acme/protocol";
 import { clientLimits } from "../limits.js";
 import type { ClientState, FutureEntry, GatherRequest, Turn } from "./state.js";

@@ -1,6 +1,7 @@
-// Keeps submitted graphs ("recipes") so that they can be resent to a replacement scheduler. A graph is kept
-// while a future or a later graph depends on it. There is one entry per graph rather than per task, so a
-// map of 100,000 calls costs only its serialized size.
+// Keeps submitted graphs ("recipes") so that they can be resent to a replacement scheduler. A graph is kept while a
+// future or a later graph depends on it. There is one entry per graph rather than per task, so a map of 100,000 calls
+// costs only its serialized size. A graph is added when it is submitted (`addGraph`), becomes a recipe when the
+// scheduler acknowledges it (`onGraphReceived`), and is sent again after a reconnect (`resendGraphs`).
 import {
   type ClientToScheduler,
   type NativeGraph,

@@ -1,6 +1,7 @@
-// Turns batches of packed (serialized) calls into one columnar graph. The calls of a batch share a
-// template: their function and shared arguments. A task is "desired" if the client wants its result. Work
-// is done per batch wherever possible, so a map of 10^5 calls becomes a handful of buffers.
+// Turns batches of packed (serialized) calls into one columnar graph. The calls of a batch share a template: their
+// function and shared arguments. A task is "desired" if the client wants its result. Work is done per batch wherever
+// possible, so a map of 10^5 calls becomes a handful of buffers. `buildGraph` builds one graph, and `planUpdates`
+// splits a large submission into several.
 import {
   type ConstraintSpec,
   type NativeGraph,
@@ -35,6 +36,7 @@ export function buildGraph(
   return columns.finish();
 }
 
+/** Collects the tasks of one graph: `add` each batch, then call `finish` once. Constraint -1 means none. */
 class GraphColumns {
   readonly #indexOf = new Map<TaskKey, number>();
   readonly #packedArgs: PackedValue[] = [];

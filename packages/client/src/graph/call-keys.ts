@@ -1,5 +1,5 @@
-// Validates the arguments of `submit()` and `map()`, zips argument lists into calls, and generates task
-// keys.
+// Generates the keys that name tasks on the cluster: random ones by default (`uniqueKeys`), and hashes of the call
+// with `pure: true` (`contentKeys`). It begins with the argument checks of `Client.submit` and `Client.map`.
 
 import { hash, randomUUID } from "node:crypto";
 import { expectKind, type TaskKey, taskKey } from "@acme/protocol";
@@ -13,6 +13,7 @@ export function assertFunction(method: string, fn: unknown): void {
   throw new ArgumentError(`the first argument of ${method}() must be a function, not ${typeof fn}`);
 }
 
+/** Turns one list per parameter into one argument list per call. @throws ArgumentError */
 export function zip(lists: readonly ArrayLike<unknown>[]): unknown[][] {
   expectKind(
     ["what map() is to be called with", lists],
@@ -41,6 +42,7 @@ export function zip(lists: readonly ArrayLike<unknown>[]): unknown[][] {
   return callArgs;
 }
 
+/** Returns the keys of a map's calls, or null if they are hashes that `contentKeys` computes after packing. */
 export function mapKeys(
   fn: { readonly name: string },
   count: number,

@@ -1,6 +1,6 @@
-// Serializes ("packs") calls of a JavaScript function into one template (the function and its shared
-// arguments) plus the arguments of each call. Python functions, commands and MPI have their own packers;
-// see packers.ts.
+// Serializes ("packs") calls of a JavaScript function into one template (the function and its shared arguments) plus
+// the arguments of each call. Python functions, commands and MPI have their own packers; see packers.ts. The entry
+// point is `packCalls`.
 import {
   type EncodedTemplate,
   encodeItems,
@@ -86,12 +86,17 @@ async function packOnce(calls: CallsToPack, context: PackContext): Promise<Packi
   const setUp = context.snapshot?.setUp;
   return {
     ...{ template, packedArgs, waitFor: [...names.waitFor, ...waitFor] },
-    warnings: setUp ? warnings.filter(({ code }) => !isSettled(code, setUp.length > 0)) : warnings,
+    warnings: setUp
+      ? warnings.filter(({ code }) => !isCoveredBySetUp(code, setUp.length > 0))
+      : warnings,
   };
 }
 
-/** The search for a map's set-up has carried over, refused or cleared what these warnings are about. */
-const isSettled = (code: FunctionWarning["code"], hasSteps: boolean): boolean =>
+/**
+ * Whether a warning is redundant, because `findSetUp` has already sent, rejected or ruled out the state that it is
+ * about.
+ */
+const isCoveredBySetUp = (code: FunctionWarning["code"], hasSteps: boolean): boolean =>
   ["ASSIGNS_CAPTURE", "SHARED_MEMORY", "USER_GLOBAL"].includes(code) ||
   (code === "CHANGED_MODULE" && hasSteps);
 

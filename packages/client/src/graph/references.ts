@@ -1,5 +1,6 @@
-// Finds references to remote values (futures, delayed calls, `ref("x")`) while arguments are packed, and
-// copies and deduplicates large buffers.
+// Helpers for packing (serializing) arguments, in two parts. First, references to values on workers (futures, delayed
+// calls, `ref("x")`), which `ReferenceResolver` replaces with task keys. Second, large buffers, which are copied and
+// then sent only once per graph.
 import { expectKind } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import type { Snapshot } from "@acme/serialize";
@@ -140,7 +141,7 @@ export function withCopiedBuffers<V extends PackedValue>(values: readonly V[]): 
   });
 }
 
-/** The buffers of the arguments in a graph. */
+/** Collects the distinct buffers of a graph's arguments, and which of them each task needs. */
 export class SharedBuffers {
   readonly frames: Uint8Array[] = [];
   /** For a task, which frames it needs, in order. */

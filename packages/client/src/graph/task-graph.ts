@@ -1,5 +1,6 @@
-// Serializes explicit graphs and delayed calls into batches, in dependency order. Intermediate tasks are
-// not marked as desired (wanted by the client), so the scheduler can free their results.
+// Serializes explicit graphs and delayed calls into batches, in dependency order. Intermediate tasks are not marked
+// as desired (wanted by the client), so the scheduler can free their results. The entry points are `packDelayed` and
+// `packTaskGraph`.
 import { type TaskKey, taskKey } from "@acme/protocol";
 import { Delayed } from "../delayed.js";
 import { ArgumentError } from "../errors.js";

@@ -50,11 +50,11 @@ export async function arrangeStep(request: ArrangeRequest): Promise<Arrangement>
   const fn = pickledFunction(map);
   const code = { ...(await serializeCode(fn)), name: map.name };
   const inputs = labelledInputs(map.count, map.arguments);
-  const own = await runOfFunction(folder, map.name);
+  const currentRun = await runOfFunction(folder, map.name);
   const inputsHash = (await encodeInputs(inputs)).facts.sha256;
   const unchanged = { displaced, moves: [], takesOtherInputs: false };
   const isUnchanged =
-    isSameCode(code, own?.run.code.at(-1)) && own?.run.inputs.sha256 === inputsHash;
+    isSameCode(code, currentRun?.run.code.at(-1)) && currentRun?.run.inputs.sha256 === inputsHash;
   if (isUnchanged && displaced.length === 0) return unchanged;
   const legacyInputs = getLegacyMap(fn)?.inputs;
   const legacyKeys = legacyInputs && (await callKeys(legacyInputs));
@@ -62,17 +62,21 @@ export async function arrangeStep(request: ArrangeRequest): Promise<Arrangement>
   const candidates = await readCandidates(block, number, code);
   const choice = chooseRun({ number, keys, displaced }, candidates);
   if (!update && !choice?.hasAllCalls) {
-    // The map says what differs from its own run.
-    if (own !== undefined) return unchanged;
+    // Leave the step's run in place. The map then compares itself with it, and reports the differences.
+    if (currentRun !== undefined) return unchanged;
     await refuseOtherStep(request, folder);
   }
-  const stays = choice ? choice.run.number === number : own !== undefined;
+  const stays = choice ? choice.run.number === number : currentRun !== undefined;
   const moves = stays ? [] : await replaceRun(request, folder, choice);
   const aside = moves.map(({ to }) => to).filter((name) => name.startsWith(asidePrefix));
   const isKnown = choice?.hasAllCalls === true;
   const others = displaced.filter((name) => choice?.needsCopy || name !== choice?.run.name);
   return {
-    displaced: [...others, ...aside, ...(!isKnown && (choice ?? own) ? [String(number)] : [])],
+    displaced: [
+      ...others,
+      ...aside,
+      ...(!isKnown && (choice ?? currentRun) ? [String(number)] : []),
+    ],
     moves,
     takesOtherInputs: choice !== undefined && !(stays && isUnchanged),
   };
@@ -98,7 +102,7 @@ export async function undoMoves(block: string, moves: readonly MovedRun[]): Prom
   }
 }
 
-/** A step with new calls may extend a block, but not take the place of one that has results. */
+/** Throws if a step with new calls would replace a step that has results. It may only extend the block. */
 async function refuseOtherStep({ block, displaced, map }: ArrangeRequest, folder: string) {
   const aside = displaced.filter((name) => name.startsWith(asidePrefix));
   for (const other of [folder, ...aside.map((name) => join(block, name))]) {
@@ -115,6 +119,7 @@ async function refuseOtherStep({ block, displaced, map }: ArrangeRequest, folder
   }
 }
 
+/** Sets the step's present run aside, and moves or copies the chosen run into its folder. */
 async function replaceRun(
   request: ArrangeRequest,
   folder: string,
@@ -147,6 +152,7 @@ async function replaceRun(
   });
 }
 
+/** Renames the run in `folder`, if there is one, to a hidden name under which later steps can still find it. */
 async function setAside(request: ArrangeRequest, folder: string): Promise<MovedRun[]> {
   if (!existsNow(folder)) return [];
   await dropOldRuns(request);
@@ -166,13 +172,13 @@ async function dropOldRuns({ block, displaced, map }: ArrangeRequest): Promise<v
   for (const name of old.sort().slice(0, 1 - Math.max(asideRunsKept, stepCount))) {
     const folder = join(block, name);
     await cleanUp(bin);
-    // One that is in use, such as the run that this step has chosen, stays.
+    // A run that is in use, such as the one that this step has chosen, is not deleted.
     await asOwner(folder, map.name, (owner) => owner.moveRun(folder, bin)).catch(() => {});
   }
   await cleanUp(bin);
 }
 
-/** Owns the run of this function in the folder, or else the folder's first run. */
+/** Runs `work` as the owner of the named function's run in the folder, or else of the folder's first run. */
 async function asOwner<T>(
   folder: string,
   name: string,

@@ -20,7 +20,10 @@ import type { Code } from "../rerun/stored-code.js";
 import { loadAllCalls } from "../session/plan-run.js";
 import type { Candidate, KnownCall } from "./core/choose-run.js";
 
-/** Such a folder is beside the numbered ones, since a run finds its project by a relative path. */
+/**
+ * Starts the folder name of a run that was set aside. Such a folder stays beside the numbered ones, since a run finds
+ * its project by a relative path.
+ */
 export const asidePrefix = ".set-aside-";
 
 export const stepNumberOf = (name: string): number | undefined =>
@@ -72,7 +75,7 @@ interface KnownCalls {
   readonly calls: readonly KnownCall[];
 }
 
-/** A block may have thousands of steps, each of which looks at all runs. */
+/** The calls of each run, kept until its run file changes. Each of a block's many steps reads all runs. */
 const cache = new Map<string, { stamp: string; known: KnownCalls | undefined }>();
 
 /** Frees the memory of an earlier block. */

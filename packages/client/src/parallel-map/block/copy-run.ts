@@ -1,4 +1,5 @@
-// Copies a run for another step of its block. Files that never change are shared by hard links.
+// A block is a sequence of maps (its steps), each with its own run folder. If a step needs old results from the run
+// of an earlier step, `copyRun` gives it a copy of that run. Files that never change are shared by hard links.
 
 import { randomInt } from "node:crypto";
 import { constants, copyFile, link, mkdir, open, utimes } from "node:fs/promises";
@@ -17,13 +18,13 @@ import { entriesIn, statNow } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 
 interface CopyOptions {
-  /** The calls whose results stay with the original. */
+  /** The calls whose results the original run still uses. The copy marks them to be computed again. */
   readonly usedIds: readonly number[];
   /** Whether the user has chosen the run's seed. */
   readonly keepsSeed: boolean;
 }
 
-/** The caller must own the run. */
+/** Copies a run into a new folder. The caller must own the run. */
 export async function copyRun(
   { run, paths, calls }: StoredRun,
   folder: string,
@@ -31,16 +32,19 @@ export async function copyRun(
 ): Promise<void> {
   await copyFolder(paths.folder, folder, paths);
   const copy = describedRun(run, folder, paths.records !== mainRecords(paths.folder), calls);
-  const next = (run.revision ?? 0) + 1;
+  const nextRevision = (run.revision ?? 0) + 1;
   const forced = [
-    ...new Map([...(calls.forced ?? []), ...usedIds.map((id) => [id, next] as const)]),
+    ...new Map([...(calls.forced ?? []), ...usedIds.map((id) => [id, nextRevision] as const)]),
   ];
   const { frames } = await encodeValue({ ...calls, forced });
   await writeFrames(copy.paths.calls, frames, { replace: true });
   // Both runs give their next call the same number, which must not get the same `ACME_SEED`.
   if (keepsSeed) return;
   const seed = randomInt(callLimits.seeds);
-  const earlierSeeds = [...(run.earlierSeeds ?? []), { seed: run.seed ?? 0, until: next - 1 }];
+  const earlierSeeds = [
+    ...(run.earlierSeeds ?? []),
+    { seed: run.seed ?? 0, until: nextRevision - 1 },
+  ];
   await writeRunFile(copy.paths.run, { ...run, seed, earlierSeeds }, { replace: true });
 }
 

@@ -1,4 +1,5 @@
-// Deletes old run folders that have default names and are not in use, and notifies the user when there are
+// A map without `outputDir` creates a run folder `ACME_<time>`, and these pile up. The public `cleanup` deletes the
+// old ones that are not in use. `removeOldRunFolders` does so at the start of a map, or tells the user that there are
 // many.
 
 import { renameSync } from "node:fs";
@@ -117,7 +118,7 @@ export async function removeOldRunFolders(
   return notes;
 }
 
-/** Returns the paths of each function's run in a run folder. Only their records are of use. */
+/** Returns the paths of each function's run in a run folder. Only the path of the records is reliable. */
 function runsIn(folder: string): RunPaths[] {
   const mainRecordsPath = mainRecords(folder);
   if (!existsNow(mainRecordsPath)) return [];

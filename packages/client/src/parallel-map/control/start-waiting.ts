@@ -1,4 +1,5 @@
-// Starts the submissions that have waited for a detached run to end. Any process that sees the end may try.
+// A submission to a folder whose detached run is still active is stored, and waits for that run to end.
+// `runWaitingSubmissions` starts these. Any process that sees the run end may call it.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFile } from "node:fs/promises";
@@ -11,7 +12,7 @@ import {
   type WaitingSubmission,
 } from "../status/waiting-submissions.js";
 
-/** Runs their commands, oldest first, until one has submitted the run again. */
+/** Runs the stored command of each waiting submission, oldest first, until one has started the run again. */
 export async function runWaitingSubmissions(run: Pick<Submission, "records">): Promise<void> {
   if (isMissing(run.records)) await removeAllWaiting(run);
   while (readRecord(run, "") === undefined || readRecord(run, "-end") !== undefined) {

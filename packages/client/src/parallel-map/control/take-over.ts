@@ -1,5 +1,6 @@
-// Claims a run for a map, and deals with earlier detached runs. Checks that the run in that folder has
-// ended, and removes the stored environments of runs that died without cleaning up.
+// `takeOverRun` makes this process the owner of a run folder before a map uses it. It refuses while a detached run is
+// active there. It also cleans up after detached runs that died, by cancelling their jobs and removing their stored
+// environments.
 
 import { mkdir } from "node:fs/promises";
 import { hostname } from "node:os";

@@ -1,4 +1,7 @@
-// Decides how many calls go into a task, how many tasks are in flight, and how many inputs are read ahead.
+// The sizing rules of the map's state machine (`step.ts`): how many calls go into a task (`callsPerTask`), how many
+// tasks are in flight (`sendableTaskCount`), and how many inputs are read ahead (`pullCount`). Short calls are
+// batched, since every task costs messages. A map first sends a few calls singly to measure their duration; this is
+// its pilot phase.
 
 import { mapCoreLimits } from "./limits.js";
 import { countOpenCalls, type MapState, type Turn } from "./state.js";
@@ -79,7 +82,10 @@ export function isShortCall(durationMs: number | null): durationMs is number {
   return durationMs !== null && durationMs <= mapCoreLimits.taskMs / 2;
 }
 
-/** On a busy machine the first few short calls look long, and calls that were sent singly stay single. */
+/**
+ * Whether the calls are short, or too few have finished to rule that out. On a busy machine the first short calls
+ * look long, and a call that was sent singly cannot be batched later.
+ */
 function mayBeShort({ durations }: MapState, typicalMs: number | null): boolean {
   if (isShortCall(typicalMs)) return true;
   const isEarly = durations.length < mapCoreLimits.durations;

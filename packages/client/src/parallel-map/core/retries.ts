@@ -1,4 +1,5 @@
-// Prepares the next attempt of a failed call: its number, its memory and its time.
+// Helpers with which `outcomes.ts` prepares the retry of a failed call: its attempt count, its memory request, and
+// when it is sent.
 import {
   type Fault,
   type MapState,

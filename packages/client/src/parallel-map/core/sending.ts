@@ -1,4 +1,5 @@
-// Takes calls from the map core's queues and sends them as tasks, as far as `batching.ts` allows.
+// Takes calls from the map core's queues and sends them as tasks, as far as `batching.ts` allows. The state machine
+// (`step.ts`) calls `sendAndPull` at the end of each step.
 
 import {
   callsPerTask,

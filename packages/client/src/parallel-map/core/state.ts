@@ -1,7 +1,7 @@
-// The state, events and outbox of the map core, the state machine in step.ts that batches and retries
-// calls. The outbox lists actions for the shell, the code that does the I/O. A session is one start or
-// resume of a run. Finished calls are dropped from the state, and payloads are passed through without being
-// inspected.
+// The state, events and outbox of the map core, the state machine in step.ts that batches and retries calls. The
+// outbox lists actions for the shell, the code that does the I/O. A session is one start or resume of a run. Finished
+// calls are dropped from the state, and payloads are passed through without being inspected. The events (`MapEvent`)
+// come first, then the outbox (`MapOutbox`), the user's settings (`MapRules`) and the state (`MapState`).
 import type { Death } from "@acme/protocol";
 import { mapCoreLimits } from "./limits.js";
 
@@ -224,6 +224,7 @@ export function retryDelayMs(attempt: number, rules: RetryRules): number {
 /** A queue is compacted when its consumed entries outnumber both this value and its remaining entries. */
 const compactionThreshold = 1_024;
 
+/** A first-in, first-out queue that avoids shifting its array at every removal. */
 export class Queue<T> {
   #items: T[] = [];
   #head = 0;

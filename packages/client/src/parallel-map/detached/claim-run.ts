@@ -1,5 +1,6 @@
-// Makes a new coordinator (the process that sends a detached run's calls) the owner of the run folder. This
-// file has few imports, since many jobs may try at once.
+// `claimRun` makes a new coordinator (the process that sends a detached run's calls) the owner of the run folder. It
+// replaces a silent owner if the batch system confirms that its job has stopped or stays suspended. This file has few
+// imports, since many jobs may try at once.
 import { isAcmeError } from "@acme/protocol";
 import { OwnerToken } from "@acme/runs";
 import { readHeartbeat } from "@acme/runs/heartbeat";

@@ -1,5 +1,6 @@
-// The coordinator, which is the current owner of a detached run. It resumes the run, and either ends it or
-// hands it over to the next coordinator. It runs beside a job's worker or on the submitting machine.
+// The coordinator, which is the current owner of a detached run. It resumes the run, and either ends it or hands it
+// over to the next coordinator. It runs beside a job's worker or on the submitting machine. The entry point is
+// `coordinate`.
 
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -46,6 +47,10 @@ export const coordinate = (
   origin: CoordinatorOrigin,
 ): Promise<void> => new RunCoordinator(run, owner, origin).coordinate();
 
+/**
+ * Lives as long as its process. `coordinate` records the start, computes the map and ends the run. Meanwhile the
+ * watchers may stop the map (on cancellation) or exit the process (to hand over, or if it was replaced).
+ */
 class RunCoordinator {
   readonly #run: DetachRequest;
   readonly #owner: Ownership;
@@ -79,7 +84,7 @@ class RunCoordinator {
     const { job } = this.#origin;
     setTypedFolder(undefined);
     this.#startWatchers();
-    // The answer shows whether the run was cancelled through that job while it was queued.
+    // Query the queue, so that `pendingOutcome` sees whether the user has cancelled the outcome job.
     if (run.outcomeJob !== undefined) await listRunJobs(run).catch(() => {});
     const end = pendingOutcome(run) ?? (await this.#begin()) ?? (await this.#computeToEnd());
     if (this.#isHandingOver) await new Promise(() => {});
@@ -316,6 +321,7 @@ class RunCoordinator {
     };
   }
 
+  /** Counts the restarts of calls with checkpoints, which count as progress. The count is cached briefly. */
   #countLaterStarts(): number {
     if (performance.now() - this.#laterStarts.atMs >= detachLimits.minQueryMs)
       this.#laterStarts = { count: countLaterStarts(this.#run), atMs: performance.now() };

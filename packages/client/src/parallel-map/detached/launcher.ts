@@ -45,6 +45,7 @@ export function launch(
   return new Promise((resolve) => new Launcher(run, job, command, resolve).start());
 }
 
+/** Passes signals, heartbeats and the exits of its children to the core as events, and carries out its actions. */
 class Launcher {
   readonly #run: DetachRequest;
   readonly #job: string;

@@ -10,6 +10,7 @@ import {
   writeJson,
 } from "../status/records.js";
 
+/** Belongs to one coordinator. Changes are written after a short delay, so call `flush` before exiting. */
 export class ProgressRecord {
   /** Whether all calls have finished. */
   isComplete = false;

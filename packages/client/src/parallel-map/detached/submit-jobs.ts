@@ -1,5 +1,5 @@
-// Submits the first jobs of a detached run, in every size that its calls need. On failure, the caller must
-// cancel the jobs that were submitted.
+// `submitFirstJobs` submits the first jobs of a detached run, in every size that its calls need. On failure, the
+// caller must cancel the jobs that were submitted.
 import { formatBytes } from "@acme/runtime/text";
 import { provideCluster } from "../../cluster-provider.js";
 import { NoClusterError } from "../../errors.js";
@@ -56,6 +56,7 @@ export async function submitFirstJobs(
   return jobs.list().catch(() => []);
 }
 
+/** Submits the job that `coordinatorOptions` asks for, which has no worker and only coordinates. */
 async function submitCandidate(
   run: DetachRequest,
   jobs: RunJobs,

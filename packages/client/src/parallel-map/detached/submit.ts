@@ -1,5 +1,5 @@
-// Detaches a map: stores its run, validates as much as possible on this machine, submits the first jobs and
-// starts the supervisor.
+// `detachRun` starts a map that continues without this process. It stores the run, validates as much as possible on
+// this machine, submits the first jobs, and starts the supervisor (the run's background process).
 
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";

@@ -1,6 +1,7 @@
-// The supervisor, which is the background process of a detached run on the submitting machine. If the run
-// is coordinated from its jobs, the supervisor submits jobs when no coordinator can. Otherwise it starts
-// the coordinator and restarts it after a crash.
+// The supervisor, which is the background process of a detached run on the submitting machine. If the run is
+// coordinated from its jobs, the supervisor submits jobs when no coordinator can. Otherwise it starts the coordinator
+// and restarts it after a crash. `supervise` chooses between these two loops, `superviseJobs` and
+// `restartCoordinators`.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";

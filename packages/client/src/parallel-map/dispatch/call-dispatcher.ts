@@ -45,6 +45,7 @@ import { watchEdits } from "./script-edits.js";
 import { TaskDescriptions } from "./task-descriptions.js";
 import { TaskSender } from "./task-sender.js";
 
+/** Serves one session, which calls `run`, or `deliverStored` if all results exist already. */
 export class CallDispatcher {
   /** Whether a call has been sent or a stored result delivered. If so, the run folder must be kept. */
   hasStarted = false;
@@ -268,7 +269,7 @@ export class CallDispatcher {
     return unfinished.length === 1 ? unfinished[0] : undefined;
   }
 
-  /** Results stay stored, so the same calls fail a resumed map too. */
+  /** Stops the map if two calls drew the same random numbers. Their results stay stored, so a resume fails too. */
   #stopIfDrawsRepeat(): void {
     const { repeat } = this.recorder.usages.draws;
     if (repeat === undefined || this.#stopError !== undefined) return;

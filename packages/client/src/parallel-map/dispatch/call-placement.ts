@@ -1,5 +1,5 @@
-// Computes the resources that each task requests when calls of different sizes share workers, so that a
-// worker runs only as many calls at once as fit.
+// Computes the resources that each task requests when calls of different sizes share workers, so that a worker runs
+// only as many calls at once as fit. The entry point is `placeCalls`, which applies `placeCall` to each call.
 import { internalKey } from "@acme/protocol";
 import type { Client } from "../../client.js";
 import { NoClusterError } from "../../errors.js";

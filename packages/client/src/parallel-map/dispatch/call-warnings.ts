@@ -1,4 +1,5 @@
-// Warns the user while a map runs: of killed calls, of larger jobs, and of workers that are missing.
+// Prints warnings while a map runs: a call was killed, a call is retried in a larger job, or no worker can run the
+// calls. Each kind of kill and each job size is reported only once per session.
 import { isOutOfMemory } from "@acme/calls";
 import { taskIdAt } from "@acme/runs";
 import { callName, formatWalltime, sizeText, spellingFor } from "@acme/runtime/text";

@@ -1,4 +1,4 @@
-// What a session gives to the dispatcher of its calls.
+// The constructor argument that `CallDispatcher` shares with its helpers: the map, and where its outcomes go.
 
 import type { MapRules } from "../core/state.js";
 import type { MapDefinition } from "../options/compute-options.js";

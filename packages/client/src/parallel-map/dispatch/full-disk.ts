@@ -10,14 +10,15 @@ type TaskEnd = Extract<MapEvent, { type: "task-ended" }>;
 /** How the C library, Node and Python say it, when a call cannot write a file of its own. */
 const noSpace = /\bE(?:NOSPC|DQUOT)\b|No space left on device|quota exceeded/i;
 
+/** Sits between the sender and the map's state machine (the core). Every `task-ended` event goes through `pass`. */
 export class FullDiskGuard {
   /** Set if the calls were cancelled because there was no space for a result. */
   error: DiskFullError | undefined;
   readonly #session: RunSession;
   readonly #post: (event: MapEvent) => void;
   readonly #inFlight: () => Iterable<number>;
-  /** The calls that were sent before room was last made, and so may not have had it. */
-  readonly #excused = new Set<number>();
+  /** The calls that were in flight when space was last freed. Each may be resent once for lack of space. */
+  readonly #mayResend = new Set<number>();
 
   constructor(
     session: RunSession,
@@ -35,20 +36,20 @@ export class FullDiskGuard {
     const first = event.ends[at];
     if (first === undefined) return this.#post(event);
     const { room } = this.#session;
-    if (!this.#excused.has(first.index) && room.hasReserve && (await room.make()))
-      for (const index of this.#inFlight()) this.#excused.add(index);
-    // The core sends the calls without an end again. Workers find the results that they have stored.
-    if (this.#excused.delete(first.index))
+    if (!this.#mayResend.has(first.index) && room.hasReserve && (await room.make()))
+      for (const index of this.#inFlight()) this.#mayResend.add(index);
+    // The core resends the calls that are cut from `ends`. Workers reuse any results that they have stored.
+    if (this.#mayResend.delete(first.index))
       return this.#post({ ...event, ends: event.ends.slice(0, at) });
-    const unstored = event.ends.findIndex((end) => this.#errorOf(end));
+    const unstored = event.ends.findIndex((end) => this.#resultWriteError(end));
     if (unstored < 0) return this.#post(event);
     // Such calls count as missing, not as failed.
-    this.error ??= this.#errorOf(event.ends[unstored] as CallEnd);
+    this.error ??= this.#resultWriteError(event.ends[unstored] as CallEnd);
     if (unstored > 0) this.#post({ ...event, ends: event.ends.slice(0, unstored) });
     this.#post({ type: "cancel" });
   }
 
-  #errorOf(end: CallEnd): DiskFullError | undefined {
+  #resultWriteError(end: CallEnd): DiskFullError | undefined {
     if (end.ok) return undefined;
     return findDiskFullError((end.fault.payload as FailedCall).error, this.#session.paths.folder);
   }
@@ -56,6 +57,9 @@ export class FullDiskGuard {
   #lackedSpace(end: CallEnd): boolean {
     if (end.ok) return false;
     const { error, logTail } = end.fault.payload as FailedCall;
-    return this.#errorOf(end) !== undefined || noSpace.test(`${Object(error).message} ${logTail}`);
+    return (
+      this.#resultWriteError(end) !== undefined ||
+      noSpace.test(`${Object(error).message} ${logTail}`)
+    );
   }
 }

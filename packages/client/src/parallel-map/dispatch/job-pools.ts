@@ -46,9 +46,14 @@ interface PoolEntry {
   slots: number;
 }
 
+/** The part of a cluster's name that identifies a larger job size. Empty for the usual size. */
 export const sizeSuffix = (size: JobSize | undefined): string =>
   size === undefined ? "" : `-${size.memoryBytes ?? 0}-${size.walltimeS ?? 0}`;
 
+/**
+ * Owned by a `JobSender`. The first pool wraps the caller's client. Pools for the other planned sizes start in the
+ * constructor, and pools of larger jobs when a killed call needs one. `close` ends all but the first.
+ */
 export class JobPools {
   readonly first: Pool;
   readonly #parts: PoolParts;

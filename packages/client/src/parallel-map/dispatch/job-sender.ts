@@ -47,6 +47,10 @@ interface SentRun {
 /** Returns the key of a task in `#cutoffs`, which is the same for all coordinators of a run. */
 const cutoffKey = ({ indexes, size }: CallBatch): string => `${indexes}${sizeSuffix(size)}`;
 
+/**
+ * Serves one session. `JobPools` does the sending; this class watches the events that come back. A "cutoff" records
+ * that a call was running near its job's time limit; see `time-limit-cuts.ts`.
+ */
 export class JobSender implements CallSender {
   hasAbandonedCalls = false;
   readonly #definition: MapDefinition;

@@ -31,6 +31,7 @@ export async function reuseIdleJobs(request: ProvideOptions): Promise<StartedClu
   return { client, origin };
 }
 
+/** Keeps a finished map's cluster until `reuseIdleJobs` takes it or `warmMs` has passed. */
 export function keepJobs(cluster: StartedCluster, request: ProvideOptions): void {
   const timer = setTimeout(() => void endKeptJobs(), dispatchLimits.warmMs);
   idleCluster = { ...cluster, key: jobRequestKey(request), timer };

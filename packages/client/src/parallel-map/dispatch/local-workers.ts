@@ -25,6 +25,7 @@ export function keepWorkersWarm(): () => Promise<void> {
   return async () => await idleWorkers?.close();
 }
 
+/** A local cluster with its client. A map gets one from `acquire`, and ends its use with `release` or `close`. */
 export class LocalWorkers {
   readonly client: Client;
   readonly cluster: LocalCluster;

@@ -1,5 +1,6 @@
-// Chooses the client for a map: the `client` option, the current client, a client of the cluster that runs
-// the calling task, or a client of a new cluster.
+// Chooses the client for a map: the `client` option, the current client, a client of the cluster that runs the
+// calling task, or a client of a new cluster. The entry point is `withClient`. `prestartWorkers` may start local
+// workers ahead of it, to save time.
 import { existsSync } from "node:fs";
 import { anyCode } from "@acme/calls";
 import { givenFolder, runPaths } from "@acme/runs";
@@ -126,7 +127,7 @@ export async function withClient<T>(
   }
 }
 
-/** Returns undefined if the map's own processes serve any next map. */
+/** Describes the Python process to start in advance for the next map. Undefined if this map's can run any code. */
 function spareSpecFor(definition: MapDefinition) {
   const { python, gracePeriodMs } = definition.options;
   const like = buildPythonSpec(definition, python as string, []);

@@ -20,6 +20,7 @@ import type { DispatchParts } from "./dispatch-parts.js";
 import type { DoneCall, FailedCall } from "./map-cluster.js";
 import { pythonValue } from "./python-route.js";
 
+/** Serves one session. The dispatcher fills `callArgs` as inputs arrive, and calls `record` once for each call. */
 export class OutcomeRecorder {
   readonly usages: CallUsages;
   /** The per-call arguments of the calls in flight, by position. An outcome removes its entry. */

@@ -1,5 +1,6 @@
-// Decides whether a Python function runs in Python processes started by acme workers or on Dask's workers,
-// and builds the function that a task calls in each case.
+// A Python function runs either in Python processes that acme workers start, or on Dask's workers.
+// `resolveInterpreter` decides which. `jobInProcess` then builds what a task calls in the first case, and
+// `functionOnDask` with `storingJob` in the second.
 
 import { hash, randomUUID } from "node:crypto";
 import {
@@ -178,7 +179,10 @@ export function buildPythonSpec(
   };
 }
 
-/** Returns `PythonSpec.reuse`. The process itself compares the modules that it has imported. */
+/**
+ * Returns `PythonSpec.reuse`, which is equal for maps that may share a Python process, or undefined if the process is
+ * not kept. The process itself compares the modules that it has imported.
+ */
 function reuseOf(served: ServedFunction, options: ComputeMapOptions): string | undefined {
   const choice = options.reuseProcesses ?? loadConfig().getBoolean("map.reuse-processes", null);
   if (choice !== null) return choice ? anyCode : undefined;

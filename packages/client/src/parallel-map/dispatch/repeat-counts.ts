@@ -26,7 +26,7 @@ export async function repeatCounts(
   return counts;
 }
 
-/** Most maps have such a column, which saves computing the keys. */
+/** Whether some argument differs in every call. That is true for most maps, and saves computing the keys. */
 function hasDistinctColumn(inputs: Inputs): boolean {
   const references = referenceColumns(inputs);
   return inputs.columns.some(({ values = [] }, at) => {

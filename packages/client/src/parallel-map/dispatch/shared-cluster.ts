@@ -6,7 +6,7 @@ import { type Deferred, deferred } from "@acme/runtime";
 import type { Client } from "../../client.js";
 import { dispatchLimits } from "./limits.js";
 
-/** @internal */
+/** @internal Each map calls `join`. The one that becomes the owner calls `provide`, and `leave` when it ends. */
 export class SharedCluster {
   readonly #onSlots: (count: number) => void;
   #owner: object | undefined;

@@ -1,5 +1,6 @@
-// Groups calls with different resource needs into a few job sizes, and divides a limited number of workers
-// among those sizes.
+// Calls of one map may need different resources, but a batch job has one size. `sizeClasses` groups the calls into a
+// few job sizes. `shareWorkers` divides a limited number of workers among those sizes, and `nextLimits` rebalances
+// them while the map runs.
 import { pluralize, sizeText } from "@acme/runtime/text";
 import { addTo } from "@acme/runtime/values";
 import {

@@ -20,11 +20,12 @@ interface Attempt {
   readonly failure?: FailedCall | undefined;
 }
 
+/** The dispatcher feeds it through `onSent` and `onEvent`. Each update of the dashboard empties it with `take`. */
 export class TaskDescriptions {
   readonly #map: DescribedMap;
   readonly #startMs = performance.now();
   readonly #sent = new Map<TaskId, CallBatch>();
-  /** The descriptions that have not been taken. That of a task's end replaces that of its start. */
+  /** The descriptions that `take` has not returned yet. When a task ends, its entry is replaced. */
   readonly #pending = new Map<TaskId, TaskCalls>();
   #spentMs = 0;
   readonly #succeeded = { count: 0, ms: 0 };

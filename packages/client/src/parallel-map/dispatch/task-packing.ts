@@ -15,6 +15,7 @@ export interface PackedBatches {
   readonly batches: readonly CallBatch[];
   readonly template: PackedTemplate;
   readonly packedArgs: readonly PackedValue[];
+  /** The Python tasks whose results these tasks store, if the calls run on Dask's workers. */
   readonly before: TaskBatch | undefined;
   readonly options: TaskOptions;
 }

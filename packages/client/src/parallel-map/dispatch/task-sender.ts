@@ -36,6 +36,10 @@ import {
   perTaskOptions,
 } from "./task-packing.js";
 
+/**
+ * Sends one map's tasks to one cluster, until `close`. A task passes through `send`, `#pack`, `#post` and
+ * `#trackTask`, which reports its outcome to the listener.
+ */
 export class TaskSender implements CallSender {
   hasAbandonedCalls = false;
   readonly #session: Session;

@@ -16,7 +16,7 @@ export interface TimeLimitCutoff extends JobTime {
   readonly lostAttempts?: number | undefined;
 }
 
-/** Counts a final cutoff as a lost attempt. It then says nothing about the next one, which has yet to start. */
+/** Counts a final cutoff as a lost attempt. Clears `isFinal`, which must not apply to the next attempt. */
 export const countAsAttempt = (cutoff: TimeLimitCutoff): TimeLimitCutoff => ({
   ...cutoff,
   isFinal: false,

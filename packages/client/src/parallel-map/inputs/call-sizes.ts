@@ -1,5 +1,6 @@
-// Estimates the size of per-call arguments before they are serialized, and finds large values that calls
-// share. Long lists are sampled. Data in closures and private fields is not counted.
+// Estimates the size of per-call arguments before they are serialized, and finds large values that calls share. Long
+// lists are sampled. Data in closures and private fields is not counted. The map uses the sizes to limit how much
+// input it holds in memory and puts into one task.
 import { RemoteValue } from "../../graph/references.js";
 import type { CallSize, LargeValue } from "../core/state.js";
 import { inputLimits } from "./limits.js";

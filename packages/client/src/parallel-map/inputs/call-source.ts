@@ -60,6 +60,7 @@ const newChunk = (): InputChunk => ({
 
 export type CallReader = Pick<CallSource, "read" | "close">;
 
+/** Reads all columns in step, once, from the first call. `read` requests more calls, and `close` ends reading. */
 export class CallSource {
   readonly #isAsync: boolean;
   readonly #sizes = new CallSizes();

@@ -17,7 +17,7 @@ export class GrowingSource implements CallReader {
     this.firstCount = firstCount;
   }
 
-  /** Each call has its labels, and then what Python needs to make it. */
+  /** The inputs of the map. Each call has two arguments: its labels for display, and the data that Python runs. */
   get inputs(): Inputs {
     const own = [0, 1].map((at) => ({ from: "own", at }) as const);
     return makeInputs({

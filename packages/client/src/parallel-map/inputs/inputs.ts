@@ -138,6 +138,7 @@ export function inputsForCount(
   );
 }
 
+/** Sorts a map's arguments into per-call columns and shared values. `inputs` then returns the result. */
 class InputReader {
   readonly columns: Column[] = [];
   readonly #shared: unknown[] = [];

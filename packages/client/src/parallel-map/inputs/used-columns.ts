@@ -1,5 +1,5 @@
-// Determines, without running any call, whether a map uses a table column. If in doubt, the column counts
-// as used.
+// Determines, without running any call, whether a map uses a table column. If in doubt, the column counts as used.
+// `usesColumn` asks whether the code may read the column at all, and `namesColumn` whether it asks for it by name.
 
 import { keyOf } from "@acme/calls";
 import { parametersOf } from "@acme/serialize";

@@ -1,5 +1,5 @@
-// Defines a map's resource and cluster options, and converts them to task options and to a request for a
-// cluster.
+// Defines a map's resource and cluster options (`MapClusterOptions`). `taskResources` converts them to task options,
+// and `toClusterRequest` to a request for a cluster. `clusterNotes` tells the user which of them have no effect.
 import { LocalCluster } from "@acme/cluster";
 import { parseBytes } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";

@@ -1,5 +1,6 @@
-// Defines the options and result types of `compute()`, and validates the options before anything is written
-// or sent.
+// Defines the options of `compute()` (`ComputeMapOptions`), its result types, and `MapDefinition`, which bundles a
+// function with its inputs and options. `storageRules` and `mapRules` validate the options before anything is written
+// or sent, and derive the rules for storing results and for running calls.
 
 import { inspect } from "node:util";
 import { type DeclaredFilesOptions, readDeclared } from "@acme/calls";

@@ -1,5 +1,6 @@
-// Restores the resources, limits and retries of a resumed run from `provenance.json`, which records them
-// for each session (start or resume) in every release. Clients and addresses are never restored.
+// Restores the resources, limits and retries of a resumed run from `provenance.json`, which records them for each
+// session (start or resume) in every release. Clients and addresses are never restored. `earlierOptions` reads them,
+// and `resumedOptions` merges them with the options given now.
 
 import { inspect } from "node:util";
 import type { RunPaths } from "@acme/runs";

@@ -1,5 +1,6 @@
-// The command line, time zone and variables that a map's calls get from the program, and what a run stores of
-// them for `acme resume`.
+// Calls should see the command line, time zone and environment variables of the program that started the map, also
+// after `acme resume`. `programState` captures these, `sentProgram` prepares them for workers, and `storeProgram` and
+// `storedProgram` write and read the run's record of them.
 import { hash, randomUUID } from "node:crypto";
 import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +17,7 @@ import { readTextNow, removeFileSync } from "@acme/runtime/files";
 export interface ProgramState
   extends ProgramArguments,
     Pick<SentProgram, "timeZone" | "variables"> {
-  /** What the program of a resumed run had, and this process lacks. A call that reads one of them fails. */
+  /** The names of variables that the original program had and this process lacks. A call that reads one fails. */
   readonly lost: readonly string[];
 }
 
@@ -99,10 +100,10 @@ export async function withArguments<T>(
   load: () => Promise<T>,
 ): Promise<T> {
   if (program === undefined) return load();
-  const own = process.argv.splice(2, Infinity, ...program.args);
+  const originalArgs = process.argv.splice(2, Infinity, ...program.args);
   try {
     return await load();
   } finally {
-    process.argv.splice(2, Infinity, ...own);
+    process.argv.splice(2, Infinity, ...originalArgs);
   }
 }

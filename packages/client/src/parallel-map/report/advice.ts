@@ -1,5 +1,6 @@
-// Formats advice on what to do next with a run, in the syntax of the interface that started it: JavaScript,
-// `acme map` or Python.
+// Formats advice on what to do next with a run, in the syntax of the interface that started it: JavaScript, `acme
+// map` or Python. It is a collection of independent functions that each return one hint, warning or summary. The
+// exception is `adaptErrorToFrontend`, which rewrites an error's message for the interface.
 
 import { relative } from "node:path";
 import type { AcmeError } from "@acme/protocol";

@@ -5,6 +5,7 @@ import { type ResourceOptions, taskResources } from "../options/cluster-options.
 import { messageLimits } from "./limits.js";
 import { RepeatedDraws } from "./repeated-draws.js";
 
+/** `set` is called for each call that has a result, and `advice` at the end. */
 export class CallUsages extends UsageColumns {
   readonly draws = new RepeatedDraws();
   /** The calls that were killed at a limit, including those recorded in the run's journal. */
@@ -37,6 +38,7 @@ export class CallUsages extends UsageColumns {
     const size = advisedBytes && sizeText(advisedBytes).replace(" ", "");
     const oomCount = this.kills.lackMemory.size;
     const busyCpus = this.#busyCpus();
+    // Allow a tenth of a CPU for overhead, so that 1.05 busy CPUs do not round up to 2.
     const advisedCpus = Math.max(1, Math.ceil(busyCpus - 0.1));
     return [
       `memory${this.inThread ? " (of the worker process, without its child processes)" : ""}: `,
@@ -83,6 +85,7 @@ export class CallUsages extends UsageColumns {
   }
 }
 
+/** Rounds up to whole gigabytes, or below 1 GB to a multiple of 100 MB. */
 const roundUp = (bytes: number): number => {
   const step = bytes > 1e9 ? 1e9 : 1e8;
   return Math.ceil(bytes / step) * step;

@@ -1,5 +1,5 @@
-// Finds the errors that led to an error. Code often wraps every error in the same one, so failures are told
-// apart by these.
+// `causeText` lists the causes of a JavaScript or Python error. Code often wraps different errors in the same outer
+// one, so reports need the causes to tell failures apart.
 import { inspect } from "node:util";
 import { isAcmeError } from "@acme/protocol";
 import { shortenMiddle } from "@acme/runtime/text";

@@ -1,5 +1,6 @@
-// Formats the failed calls of a run, with their arguments and errors, for `MapError`, the log and
-// `failures.json`.
+// Formats the failed calls of a run, with their arguments and errors, for `MapError`, the log and `failures.json`.
+// `failureText` writes the message, `createMapError` wraps it in an error, and `toFailureRecord` builds an entry of
+// the file.
 import { isAcmeError } from "@acme/protocol";
 import { errorKind, withCauses } from "@acme/protocol/dashboard";
 import { wholeArgumentsText } from "@acme/runs";

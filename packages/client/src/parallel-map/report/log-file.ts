@@ -36,6 +36,7 @@ export function logPath({ logfile, folder, name }: LogLocation): string | undefi
   return join(folder ?? resolve("."), `ACME_${name}_${formatStamp(new Date())}.log`);
 }
 
+/** Buffers lines until `startWriting` is called. Write errors are ignored. */
 export class LogFile {
   readonly #path: string;
   #buffered = "";

@@ -24,6 +24,7 @@ interface ProgressState extends ProgressCounts {
   readonly elapsedMs: number;
 }
 
+/** Redraws itself on a timer from its construction until `end`. */
 export class ProgressBar {
   #total: number;
   readonly #stream: ProgressStream;

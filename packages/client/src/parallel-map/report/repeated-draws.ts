@@ -1,4 +1,5 @@
-// Finds calls that drew the same random numbers, from the states of generators that workers report.
+// Calls that each get a copy of one random generator draw the same numbers. Workers report the state from which each
+// call started, and `RepeatedDraws` finds two calls with the same one, so that the map can stop.
 
 import { pythonProcessLimits } from "@acme/calls";
 import type { CallUsage } from "@acme/runs";

@@ -48,6 +48,10 @@ interface FinishedFolder {
   readonly nameInFolder: string | undefined;
 }
 
+/**
+ * Serves one session: `begin` prints the start, `update` and `end` drive the progress bar, and `results` or
+ * `printFailures` prints the outcome. Other messages go through `print`, or `printDetail` for verbose mode.
+ */
 export class RunPrinter {
   readonly #name: string;
   readonly #report: MapReport;

@@ -27,6 +27,7 @@ export interface MapReport {
   readonly elapsedMs: number;
 }
 
+/** The writable side of a `MapReport`, which a session updates between `begin` and `end`. */
 export class MapReportBuilder implements MapReport {
   status: MapReport["status"] = "waiting";
   total: number;

@@ -1,6 +1,6 @@
-// Searches a map's code for batch-script habits, and warns about them: reading the array index, naming
-// files after the job, and `#SBATCH` lines. These give wrong results in a map, where one job runs many
-// calls.
+// Searches a map's code for batch-script habits, and warns about them: reading the array index, naming files after
+// the job, and `#SBATCH` lines. These give wrong results in a map, where one job runs many calls. The entry point is
+// `batchIdiomWarnings`.
 
 import type { Template } from "@acme/calls";
 import { type Frontend, spellingFor } from "@acme/runtime/text";

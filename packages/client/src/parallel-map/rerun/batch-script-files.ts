@@ -1,5 +1,6 @@
-// Finds the files that a batch script refers to, by reading its text and that of the scripts it sources. An
-// array index usually points into a list file or a glob, so these decide what each index means.
+// `readBatchScript` finds the files that a batch script refers to, so that a rerun notices when they change. It reads
+// the script's text and that of the scripts it sources. An array index usually points into a list file or a glob, so
+// these decide what each index means.
 import { homedir } from "node:os";
 import { basename, dirname, resolve } from "node:path";
 import { readTemplate, type ScriptFiles, templateText, tinyglobby } from "@acme/calls";

@@ -1,4 +1,6 @@
-// Lists the files that a call reads and writes: declared files, and paths in its arguments or command line.
+// Lists the files that a call is known to read and write before it runs: those declared with `needs` and `makes`, and
+// paths in its arguments or command line. `makeCallFileLister` lists them per call, and `NeededFiles` checks that the
+// `needs` exist.
 
 import { relative } from "node:path";
 import {
@@ -58,9 +60,9 @@ export function makeCallFileLister(
   return (index, taskId) => {
     const row = inputs.row(index);
     // Looking for a file by each reference would cost a request per call on NFS.
-    const given = references.size === 0 ? row : row.filter((_, at) => !references.has(at));
+    const pathCandidates = references.size === 0 ? row : row.filter((_, at) => !references.has(at));
     if (spec === undefined && declared === undefined) {
-      return { values: given, folder: cwd, log: undefined, needs: [], makes: [] };
+      return { values: pathCandidates, folder: cwd, log: undefined, needs: [], makes: [] };
     }
     const call = {
       inputs: allArguments(inputs, row),
@@ -68,7 +70,7 @@ export function makeCallFileLister(
       folder: cwd,
     };
     const line = spec && commandLine(spec, call);
-    const { values = spec ? [] : given, folder = cwd, log } = line ?? {};
+    const { values = spec ? [] : pathCandidates, folder = cwd, log } = line ?? {};
     const fillDeclared = (kind: "needs" | "makes") => {
       try {
         const programPatterns =

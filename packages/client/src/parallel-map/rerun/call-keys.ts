@@ -1,4 +1,5 @@
-// Computes a key for each call from its arguments alone. Equal arguments give equal keys, regardless of the
+// A rerun recognizes its earlier calls by their arguments. `callKeys` computes a fingerprint of each call's
+// arguments, called its key (unrelated to the key of a task). Equal arguments give equal keys, regardless of the
 // call's position and of whether a value is shared or listed per call.
 import { createHash } from "node:crypto";
 import { refOf } from "@acme/runs";

@@ -1,5 +1,6 @@
-// The files that belong to the code of a map without being in its packed function: scripts, Python modules,
-// and data such as a configuration file. How they are found depends on the kind of function.
+// `codeFiles` finds the files that belong to the code of a map without being in its serialized function: scripts,
+// Python modules, and data such as a configuration file. A rerun checks them for edits. How they are found depends on
+// the kind of function.
 
 import { createRequire } from "node:module";
 import type { ScriptFiles } from "@acme/calls";

@@ -1,5 +1,6 @@
-// Compares a map's code with the versions that its run has accepted, to determine whether it is the latest
-// version, an earlier one or a new one.
+// `compareCode` compares a map's code with the versions that its run has accepted, to determine whether it is the
+// latest version, an earlier one or a new one. `codeRecordOf` records the hash of each module, with which
+// `module-edits.ts` later judges edits.
 import { createHash } from "node:crypto";
 import {
   type CodeRecord,
@@ -42,6 +43,7 @@ interface CodeRequest {
 }
 
 export interface ComparedCode {
+  /** The input for the plan: this code's version, and how it differs from the latest one. */
   readonly ofPlan: DesiredState["code"];
   /** Returns the run's list of versions after this code is accepted at the given revision. */
   versions(revision: number, equals: readonly string[]): CodeVersion[];

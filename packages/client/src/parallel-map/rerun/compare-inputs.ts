@@ -1,5 +1,6 @@
-// Compares a map's inputs with those of the stored run, and describes the differences. Calls are matched by
-// key only if the checksums differ.
+// `compareInputs` compares a map's inputs with those of the stored run. It finds which calls were added, removed or
+// moved, and describes that for the user. Calls are matched one by one, by the fingerprints of `call-keys.ts`, only
+// if the checksums of the whole inputs differ.
 
 import type { Move } from "@acme/runs";
 import {

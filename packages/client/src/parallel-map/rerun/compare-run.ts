@@ -1,5 +1,6 @@
-// Compares a map with the run in its folder, without changing anything. Gathers the input for `plan`, which
-// decides what to keep, what to compute again, and whether the command must stop.
+// `compareRun` compares a map with the run in its folder, without changing anything. It compares the inputs, the
+// files and the code, and passes the findings to `plan`, which decides what to keep, what to compute again, and
+// whether the command must stop.
 
 import {
   type CallState,
@@ -186,7 +187,7 @@ function userChoices({ options }: MapInFolder, takesOtherInputs: boolean) {
   } as const;
 }
 
-/** A map that has read its inputs again has the files' present content, whatever has changed in them. */
+/** Returns the tables and lists that have changed since the stored inputs were read. Empty if the map reread them. */
 function findChangedTables(
   map: MapInFolder,
   { inputFiles }: FileRecord,

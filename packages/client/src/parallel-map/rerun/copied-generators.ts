@@ -5,14 +5,20 @@ import { getPickled, getPythonInfo } from "../../python/python-function.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { RepeatedDraws } from "../report/repeated-draws.js";
 
-/** False for joblib's calls, on Dask's workers, and for a function that an earlier version has pickled. */
+/**
+ * Whether each call gets its own random stream. That holds for Python functions, except in joblib's calls, on Dask's
+ * workers, and if an earlier version has pickled the function.
+ */
 export function hasStreams({ fn, options }: MapInFolder): boolean {
   if (getPythonInfo(fn) === undefined || typeof options.python !== "string") return false;
   const pickled = getPickled(fn);
   return pickled === undefined || pickled.streams !== undefined;
 }
 
-/** Returns the generator's name. Those versions recorded only draws from the generators of modules. */
+/**
+ * Returns the name of a generator whose numbers the stored results may share, or undefined. Versions up to 0.5.0
+ * recorded only draws from the generators of modules.
+ */
 export function copiedGenerator(
   map: MapInFolder,
   results: ReadonlyMap<number, Partial<StoredResult>>,

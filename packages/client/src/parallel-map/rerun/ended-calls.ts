@@ -21,12 +21,12 @@ export interface EndedCalls {
   readonly observations: Observations;
   readonly revision: number;
   readonly cwd: string;
-  /** The latest time at which they may have been running. */
+  /** The latest time at which the calls may have been running. */
   readonly untilMs: number;
   readonly listing: Evidence["listing"];
   /** Whether `makes` or the text of a batch script names a path as an output. */
   isDeclared(path: string): boolean;
-  /** What the arguments and the text of a batch script name. */
+  /** The input files that the arguments and the text of a batch script name. */
   readonly groups: ReadonlySet<FileGroup>;
 }
 
@@ -43,7 +43,10 @@ export function linesAfterCalls(ended: EndedCalls): ObservedLine[] {
     : [{ state: "failed", i: wholeRun, revision, cwd, t: t + 1, outputs }];
 }
 
-/** A database may change once more when its last user closes it, and NFS shows each host another size. */
+/**
+ * Returns the final state of files that several calls wrote. It may differ from what the last call saw: a database
+ * may change when its last user closes it, and NFS shows each host another size.
+ */
 function sharedOutputs({ observations, revision, untilMs }: EndedCalls): Output[] {
   return [...observations.outputs].flatMap(([path, { stamp, last, writers }]): Output[] => {
     const isShared = writers.some(({ attempt: { id } }) => id !== last.id && id !== wholeRun);
@@ -61,7 +64,10 @@ function sharedOutputs({ observations, revision, untilMs }: EndedCalls): Output[
   });
 }
 
-/** Keeps the snapshot only if a call needs it. Returns the outputs that it shows, and that no call has recorded. */
+/**
+ * Compares the nearby files with their listing from before the calls (the snapshot), and returns the outputs that no
+ * call has recorded. Drops the snapshot if all calls were fully observed.
+ */
 function endSnapshot(ended: EndedCalls): Output[] {
   const { record, observations, revision, untilMs, isDeclared } = ended;
   const current = record.revisions.get(revision);

@@ -1,5 +1,6 @@
-// Finds, transitively, the scripts that a script sources, imports or runs by a literal name. The rules for
-// each language are in script-languages.ts.
+// A command's results depend on every script that it runs. `ScriptFollower` finds, transitively, the scripts that a
+// script sources, imports or runs by a literal name. The rules for each language are in script-languages.ts. Helpers
+// that read a script and detect its language come last.
 
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -32,6 +33,7 @@ interface Scope {
   readonly libraries: readonly string[];
 }
 
+/** Performs one search: call `follow`, then read `found` and `written`. */
 export class ScriptFollower {
   /** The initial files and all files reachable from them. */
   readonly found = new Set<string>();

@@ -6,6 +6,7 @@ import { filesInFolder } from "@acme/runs";
 import { namesInSync } from "@acme/runtime/files";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 
+/** Collects names and folders while scripts are read. `calledFiles` then matches them. */
 export class MatlabPath {
   readonly #folders = new Set<string>();
   readonly #names = new Set<string>();

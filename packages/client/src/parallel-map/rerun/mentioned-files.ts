@@ -1,5 +1,6 @@
-// Finds the existing files that any word of a script names. It does not matter what the script does with the
-// word, so this also covers arrays, here-documents, inline programs and scripts in any language.
+// `mentionedFiles` finds the existing files that any word of a script names, since a batch script's results may
+// depend on them. It does not matter what the script does with the word, so this also covers arrays, here-documents,
+// inline programs and scripts in any language.
 import { homedir } from "node:os";
 import { basename, dirname, resolve } from "node:path";
 import { namesInSync } from "@acme/runtime/files";

@@ -1,5 +1,6 @@
-// Finds the settings by which Node and tsx resolve aliases and compile TypeScript. Most fields of these files, such
-// as scripts and checks of types, change no result, so the files do not count as a whole.
+// The settings in `package.json` and `tsconfig.json` by which Node and tsx resolve aliases and compile TypeScript can
+// change a function's results. `moduleConfigs` hashes them, so that a rerun notices an edit. Other fields, such as
+// scripts and type checks, change no result and are left out.
 import { hash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";

@@ -31,6 +31,7 @@ interface EditSources extends Pick<Evidence, "observations" | "today"> {
 
 type Calls = Parameters<Evidence["areEditsHarmless"]>[2];
 
+/** Modules as pairs of a path and the hash of its text. */
 type Versions = CodeRecord["modules"];
 
 interface Outlines {
@@ -72,7 +73,7 @@ export class ModuleEdits {
     );
   }
 
-  /** Undefined if nothing is known of how calls used the code. */
+  /** Lists how the calls used each module. Undefined if that was not recorded. */
   #usesOf(
     { revision, isUnfinished }: Calls,
     modules: Versions,

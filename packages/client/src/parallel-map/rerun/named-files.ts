@@ -50,6 +50,7 @@ function globMatches(folder: string, pattern: string): string[] {
     .filter((name) => !(name.endsWith("/") && statOf(join(folder, name, ".acme"))));
 }
 
+/** Serves one plan. Call `inspectCallFiles` first; the other members report what it has found. */
 export class NamedFiles {
   /** The declared outputs, by call position. */
   readonly products = new Map<number, readonly FilePattern[]>();

@@ -1,5 +1,6 @@
-// Lists the files that calls which are not fully observed may use: those below the working directory, and below
-// the folders that the command names or mounts.
+// If workers cannot observe which files a call opens, any file nearby may be one of its inputs, and a rerun must
+// check them all. `nearbyRoots` chooses the folders: the working directory, and those that the command names or
+// mounts. `listNearby` lists the files below them.
 import { basename, dirname, join, resolve } from "node:path";
 import { templateText, UserFiles } from "@acme/calls";
 import {
@@ -58,7 +59,10 @@ interface ListingRules {
   readonly timeLimitMs?: number | undefined;
 }
 
-/** The runs of a joblib block change their places and results, and give each other only arguments. */
+/**
+ * Whether a folder is the run of another step of the same joblib block. Such runs are moved and updated, and pass
+ * data to each other only as arguments, so their files are not inputs.
+ */
 function isOtherStep(folder: string, { fn, paths }: ListingRules): boolean {
   const isSibling = folder !== paths.folder && dirname(folder) === dirname(paths.folder);
   const areNumbered = [folder, paths.folder].every((one) => /^\d+$/.test(basename(one)));

@@ -34,6 +34,10 @@ export function expectedGap(map: MapDefinition): string | undefined {
   return typeof library === "string" ? library : undefined;
 }
 
-/** @param count - infinite for inputs from a generator */
+/**
+ * Returns how many observed entries each call may record.
+ *
+ * @param count - the number of calls; infinite for inputs from a generator
+ */
 export const entriesPerCall = (count: number): number =>
   Math.max(Math.floor(observerLimits.entriesPerRun / count), observerLimits.leastEntriesPerCall);

@@ -1,5 +1,6 @@
-// Names what differs between two maps that Python has pickled, down to an attribute such as
-// `model.coef_`. Only fingerprints are compared: nothing is unpickled.
+// Names what differs between two maps that Python has pickled, down to an attribute such as `model.coef_`. Only
+// fingerprints are compared: nothing is unpickled. `changedParts` describes changes of the code, and
+// `describeArgumentChange` those of an argument.
 import { isAbsolute, resolve } from "node:path";
 import type { PickledFunction } from "@acme/protocol";
 import { firstOf } from "@acme/runs";
@@ -112,7 +113,7 @@ const numpyKinds: Readonly<Record<string, string>> = {
   c: "complex",
 };
 
-/** The Python type of a number or text; undefined for other references. */
+/** Returns the Python type in a reference to a literal (`=1.5`) or a NumPy scalar (`~…`), and otherwise undefined. */
 function referenceType(reference: string): string | undefined {
   const [, kind, bytes] = /^~.(\w)(\d+)/.exec(reference) ?? [];
   if (kind === "b") return "numpy.bool";

@@ -1,5 +1,5 @@
-// Presents a plan to users, as an `UpdatePlan` object and as text that also lists what is checked for
-// changes.
+// A plan says which results of a run an update keeps, and which calls it computes. `planReport` presents it to users,
+// as an `UpdatePlan` object and as text that also lists what is checked for changes.
 import {
   type CallsByReason,
   countCalls,

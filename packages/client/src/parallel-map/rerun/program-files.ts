@@ -6,6 +6,7 @@ import { type CommandSpec, pathsIn, type Template } from "@acme/calls";
 import { isScriptOrProgram, ScriptFollower } from "./follow-scripts.js";
 import { isFile, isFolder, isInstalled, moduleFiles, runtimeMarker } from "./script-places.js";
 
+/** Returns a command's `CodeFiles`; see code-files.ts. */
 export function programFiles(spec: CommandSpec) {
   const { folder, named, namedFolders, libraries, commandWords } = commandFiles(spec);
   const scripts = named.filter(isScriptOrProgram);
@@ -52,6 +53,7 @@ const isConstant = (template: Template): boolean =>
 const maskPlaceholders = (template: Template): string =>
   template.map((part) => (typeof part === "string" ? part : runtimeMarker)).join("");
 
+/** Resolves the files and folders that the command line itself names, without reading any script. */
 function commandFiles({ program, args, env, cwd, defaultCwd, log }: CommandSpec) {
   // If each call has its own working directory, relative paths name per-call files, not code.
   const folder = resolve(defaultCwd, cwd !== null && isConstant(cwd) ? cwd.join("") : "");

@@ -1,5 +1,5 @@
-// Restores a map's function, inputs and options from its run, even if the project has moved. Loading the
-// function executes its code. The run folder is not modified.
+// `restoreRun` restores a map's function, inputs and options from its run folder, so that it can be resumed even if
+// the project has moved. Loading the function executes its code. The run folder is not modified.
 
 import { expectKind } from "@acme/protocol";
 import {

@@ -8,7 +8,10 @@ type DescribedScript = Pick<BatchScript, "bytes" | "input" | "variables" | "coun
 
 const isFromSlurm = (name: string): boolean => /^SLURM_(?:SUBMIT_|ARRAY_|JOB_NAME$)/.test(name);
 
-/** Earlier releases stored no list. What they set besides SLURM's variables came from `--export`. */
+/**
+ * Returns the variables that are part of a script's identity. Earlier releases stored no such list; for them, these
+ * are the variables from `--export`, which are all but SLURM's.
+ */
 const countedIn = ({ countedVariables, variables }: DescribedScript): readonly string[] =>
   countedVariables ?? Object.keys(variables.always).filter((name) => !isFromSlurm(name));
 
@@ -27,8 +30,8 @@ function identityOf({ bytes, input, variables }: DescribedScript, names: readonl
 }
 
 /**
- * @internal A stored identity cannot be compared with one that another release has computed. So the stored script
- * is hashed by today's rules, and keeps its identity whenever that hash is met.
+ * @internal Returns the hash that identifies a script. Releases compute it differently, so the script of an older run
+ * is hashed again by today's rules (`adopted`). A script with that hash keeps the run's old identity.
  *
  * @param earlier - the script of the run that this submission repeats
  */
@@ -44,8 +47,8 @@ export function identifyScript(
           hash: identityOf(earlier, [...countedIn(earlier), ...counted.filter(isFromSlurm)]),
           identity: earlier.identity,
         };
-  const own = identityOf(script, counted);
-  return { identity: own === adopted?.hash ? adopted.identity : own, adopted };
+  const currentHash = identityOf(script, counted);
+  return { identity: currentHash === adopted?.hash ? adopted.identity : currentHash, adopted };
 }
 
 function variableChange(name: string): string {

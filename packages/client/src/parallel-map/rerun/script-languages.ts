@@ -1,5 +1,6 @@
-// The rules for following scripts in each language: how to recognize its files, its comments, and its
-// references to other scripts.
+// Finds a script's references to other scripts by pattern matching, for `follow-scripts.ts`. Builders of rules come
+// first. The table `languages` then gives each language's extensions, comments and rules, and `findMentions` applies
+// it.
 import { scriptLimits } from "@acme/calls";
 import { type LanguageName, type Mention, runtimeMarker } from "./script-places.js";
 import { scriptSelf, shellMentions } from "./shell-scripts.js";

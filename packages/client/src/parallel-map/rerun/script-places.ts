@@ -1,5 +1,6 @@
-// Resolves the file names in scripts of any language to paths. Scripts are not executed, so a computed
-// prefix is assumed to be the script's folder.
+// The types and path helpers shared by the code that searches scripts for the files they use (see
+// `follow-scripts.ts`). A `Mention` is one reference in a script, and `candidatePaths` resolves its name to paths.
+// Scripts are not executed, so a computed prefix is assumed to be the script's folder.
 import { homedir } from "node:os";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { stampOf, statOf } from "@acme/runs";

@@ -1,4 +1,5 @@
-// Decides which variables of the submitting shell a command depends on, as in `RATE=0.1 sbatch job.sh`.
+// `scriptVariables` decides which variables of the submitting shell a command depends on, as in
+// `RATE=0.1 sbatch job.sh`. A rerun checks those for changes.
 //
 // - Every word that names an exported variable counts, unless the script sets it or it belongs to the login.
 // - A variable that the code visibly reads also counts while it is unset.

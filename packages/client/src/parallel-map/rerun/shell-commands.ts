@@ -1,5 +1,6 @@
-// Lists the commands of a shell script in the order of its text, with their words expanded as far as that is
-// possible without running it. What is known only at run time becomes `runtimeMarker`.
+// Lists the commands of a shell script in the order of its text, with their words expanded as far as that is possible
+// without running it. What is known only at run time becomes `runtimeMarker`. The entry point is `readCommands`; its
+// callers search the commands for the files that a script uses.
 import type {
   Assignment,
   Command,
@@ -42,6 +43,7 @@ export function readCommands(text: string, listener: ShellListener): void {
   for (const script of scripts) reader.visit(script);
 }
 
+/** Walks a syntax tree, tracks the assignments, and reports each command to the listener. */
 class CommandReader {
   readonly #listener: ShellListener;
   readonly #unconditional: ReadonlySet<SyntaxNode>;

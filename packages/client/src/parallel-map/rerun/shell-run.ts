@@ -1,4 +1,5 @@
-// Reads how a stored run passed arguments to its Python function, so that `acme map` can call it the same
+// `storedShellRun` gives the command line what it needs to know about an existing run: its batch script, its calls
+// and their outcomes, and how it passed arguments to its Python function, so that `acme map` can call that the same
 // way. No stored code is executed.
 
 import type { BatchScript } from "@acme/calls";

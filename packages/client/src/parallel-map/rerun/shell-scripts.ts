@@ -1,4 +1,6 @@
-// Finds the files that a shell script sources, runs and writes, where their names are literal.
+// Finds the files that a shell script sources, runs and writes, where their names are literal. `shellMentions` reads
+// a whole script, `mentionsOf` one command with its redirections, and `commandMentions` only a program and its
+// arguments.
 import { basename } from "node:path";
 import { type LanguageName, type Mention, runtimeMarker } from "./script-places.js";
 import { readCommands, type ShellCommand } from "./shell-commands.js";

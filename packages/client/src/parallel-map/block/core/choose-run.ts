@@ -26,11 +26,11 @@ export interface Candidate {
   readonly number: number | undefined;
   /** Copies of a run share its id. */
   readonly runId: string;
-  /** Empty if the run is of a function with another name. */
+  /** The run's calls. Empty if it belongs to a function with another name. */
   readonly calls: readonly KnownCall[];
   /** Whether the run has the step's code now. */
   readonly hasSameCode: boolean;
-  /** If it has not, the calls of which it still holds a result of that code. */
+  /** If `hasSameCode` is false, the calls for which the run still holds a result of the step's code. */
   readonly idsWithSameCode: ReadonlySet<number>;
 }
 
@@ -59,6 +59,7 @@ export function chooseRun(step: Step, runs: readonly Candidate[]): Choice | unde
     ),
   );
   const scores = runs.map((run) => {
+    // A call's result is available if it came from the step's code, and no other step uses it.
     const isFree = (call: KnownCall) =>
       (run.hasSameCode && call.isListed ? !isTaken(run) : !inUse.has(identity(run.runId, call))) &&
       (run.hasSameCode || run.idsWithSameCode.has(call.id));
@@ -77,13 +78,17 @@ export function chooseRun(step: Step, runs: readonly Candidate[]): Choice | unde
 
 const identity = (runId: string, { id, key }: KnownCall): string => `${runId} ${id} ${key}`;
 
-/** Among equal runs, the one that came first in the last block goes first. */
+/**
+ * Breaks ties between runs; the lowest rank wins. Displaced runs come first, then those of this and later steps, each
+ * in their order.
+ */
 function rankOf({ name, number }: Candidate, step: Step): number {
   const { displaced } = step;
   if (displaced.includes(name)) return displaced.indexOf(name) - displaced.length;
   return number !== undefined && number >= step.number ? number : Number.MAX_SAFE_INTEGER;
 }
 
+/** Counts the step's calls that are among `calls`. Each stored call matches at most once. */
 function countMatches({ keys }: Step, calls: readonly KnownCall[]): number {
   if (calls.length === 0) return 0;
   const left = new Map<string, number>();
