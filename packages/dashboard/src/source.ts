@@ -1,5 +1,5 @@
-// The page's data sources, behind one interface: a live scheduler over HTTP, or the recording embedded in a
-// performance report.
+// The page's data sources, behind the interface `Source`. `schedulerSource` queries a live scheduler over HTTP, and
+// `recordedSource` answers from the recording embedded in a performance report.
 import type {
   Ending,
   Failures,

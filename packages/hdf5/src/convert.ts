@@ -56,6 +56,10 @@ export function convert(array: NDArray, dtype: string, options: ConvertOptions =
   );
 }
 
+/**
+ * Converts the data of one numeric array; start at `run`. An "entry" is one number in a typed array, so a complex
+ * element has two entries.
+ */
 class Conversion {
   readonly #from: NumericDtype;
   readonly #to: NumericDtype;

@@ -1,10 +1,13 @@
-// Encodes shapes as HDF5 dataspace messages, and serializes selections.
+// Encodes an array's shape as what HDF5 calls a dataspace message. `selectAll` and `selectBlock` encode selections,
+// with which a virtual dataset says which part of a source appears where.
 import { ByteWriter, UNDEFINED } from "./bytes.js";
 import { Hdf5Error } from "./errors.js";
 import { RANK_MAX } from "./limits.js";
 
+// Kinds of dataspace: an array, or a single value.
 const SIMPLE = 1;
 const SCALAR = 0;
+// Kinds of selection: a rectangular block, or everything.
 const HYPERSLAB = 2;
 const ALL = 3;
 
@@ -39,6 +42,7 @@ export function selectAll(): Uint8Array {
 export function selectBlock(start: readonly number[], count: readonly number[]): Uint8Array {
   const rank = start.length;
   const exceeds32Bits = start.some((from, i) => from + count[i]! > 0xffff_ffff);
+  // Version 1 stores the first and last corner in 32 bits. Version 2, below, stores 64-bit ranges.
   if (!exceeds32Bits) {
     const writer = new ByteWriter()
       .u32(HYPERSLAB)

@@ -1,6 +1,7 @@
-// Groups with many links: a fractal heap with the link messages and a B-tree over the hashes of
-// their names, so that readers find one name among thousands without reading all of them.
-// The heap is a single block just large enough, and the tree at most two levels deep.
+// `encodeDenseLinks` writes the links of a group that has many members, in HDF5's "dense" form: a fractal heap with
+// the link messages, and a B-tree over the hashes of their names. Readers can then find one name among thousands
+// without reading all of them. The heap is a single block just large enough, and the tree is at most two levels
+// deep. Fields are written in the order of the HDF5 file format specification.
 
 import { ByteWriter, UNDEFINED } from "./bytes.js";
 import { Hdf5Error } from "./errors.js";
@@ -20,6 +21,7 @@ const BLOCK_OVERHEAD_BYTES = 21;
 const BLOCK_MIN_BYTES = 65_536;
 const CHECKSUM_BLOCKS = 0x02;
 
+/** The type of B-tree that indexes the names of links. */
 const NAME_INDEX = 5;
 const RECORD_BYTES = 4 + HEAP_ID_BYTES;
 const LEAF_OVERHEAD_BYTES = 10;
@@ -111,8 +113,8 @@ function encodeIndex(records: Uint8Array, body: FileBody): number {
   header
     .u16(RECORD_BYTES)
     .u16(isLeaf ? 0 : 1)
-    .u8(100)
-    .u8(40);
+    .u8(100) // how full a node is, in percent, when libhdf5 splits it
+    .u8(40); // and when it merges it
   header.u64(root.address).u16(root.count).u64(count);
   return body.append(header.u32(lookup3(header.finish())).finish());
 }

@@ -1,5 +1,6 @@
-// Writes dimension scales: vectors that label a dimension of other datasets. A scale and its datasets store
-// each other's addresses in attributes, so the scale's header is completed last.
+// Writes dimension scales: vectors that label a dimension of other datasets. A scale and its datasets store each
+// other's addresses in attributes, so the scale's header is completed last. Dataset encoders call
+// `appendWithDimensions`, which uses the file's `DimensionScales`.
 
 import { getOrInsert, totalBytes } from "@acme/runtime/values";
 import { ByteWriter, UNDEFINED } from "./bytes.js";
@@ -33,6 +34,10 @@ interface PendingScale {
   references: number;
 }
 
+/**
+ * The scales of one file. The constructor counts the uses of each, so that its header can reserve room for the back
+ * references. `refer` fills those in as datasets are written, and `finish` then updates the checksums.
+ */
 export class DimensionScales implements ScaleAddresses {
   readonly #scales = new Map<string, DatasetNode>();
   /** The number of dimensions that use each scale. */

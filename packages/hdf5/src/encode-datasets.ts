@@ -1,5 +1,6 @@
-// Encodes datasets: contiguous, compressed in a single chunk, constant, or streamed while the file is
-// written.
+// Encodes the elements and header of a dataset. `encodeDataset` writes an array from memory, either contiguous or
+// compressed in a single chunk. `encodeRepeatedDataset` stores one value for all elements. `encodeStreamedDataset`
+// leaves room for elements that are produced while the file is written.
 import { deflateSync } from "node:zlib";
 import { totalBytes } from "@acme/runtime/values";
 import { ByteWriter, minimalWidth, UNDEFINED } from "./bytes.js";

@@ -1,5 +1,5 @@
-// The list of byte blocks a file is made of, and the address of each. Large blocks are kept by
-// reference, so an array is never copied on its way to the disk.
+// `FileBody` collects the byte blocks of a file while it is encoded, and assigns each its address. Large blocks are
+// kept by reference, so an array is never copied on its way to the disk.
 import { ByteWriter } from "./bytes.js";
 import { COALESCE_BELOW_BYTES, SHARED_BLOCK_BYTES, SHARED_MIN_BYTES } from "./limits.js";
 import type { StreamedDatasetOptions } from "./tree.js";
@@ -19,6 +19,11 @@ export type Part = Uint8Array | DeferredBytes;
 export const totalPartBytes = (parts: readonly Part[]): number =>
   parts.reduce((sum, { length }) => sum + length, 0);
 
+/**
+ * Encoders append blocks, and `finish` returns the parts to write. Use `append` for finished bytes, and
+ * `appendElements` for an array's elements. For bytes that will still change, use `appendCopy` if they are patched
+ * at once, and `appendShared` if later.
+ */
 export class FileBody {
   readonly #parts: Part[] = [];
   #pending = new ByteWriter();

@@ -1,4 +1,5 @@
-// Copies byte ranges between files, in the kernel if possible and otherwise through a buffer.
+// Copies byte ranges between files. `copyRange` lets the kernel copy as much as it can. The caller reads the rest
+// into a buffer with `readInto`, and writes it.
 import { closeSync, openSync, readSync } from "node:fs";
 import { Hdf5Error } from "./errors.js";
 import { FLUSH_AHEAD_BYTES, SHARED_BLOCK_BYTES, WRITE_CALL_MAX_BYTES } from "./limits.js";

@@ -1,4 +1,6 @@
-// The steps of publishing a file that differ between file systems: claiming its name, and syncing its folder.
+// The file system steps of publish-file.ts. `claimName` gives a finished temporary file its final name, and
+// `syncFolder` makes that name durable; both allow for file systems that lack the usual support. The other helpers
+// measure an existing file and clean up.
 
 import { createReadStream } from "node:fs";
 import { crc32 } from "node:zlib";

@@ -1,5 +1,6 @@
-// The global heap, which stores variable-length strings and virtual dataset mappings in collections of at
-// most 65535 objects. Objects are referenced by collection address and index.
+// HDF5 keeps data of variable length, such as strings and the mappings of virtual datasets, in a "global heap".
+// `GlobalHeap.store` puts objects there, in collections of at most 65535. An object is referenced by the address of
+// its collection and its index in it.
 
 import { ByteWriter } from "./bytes.js";
 import type { FileBody } from "./file-body.js";

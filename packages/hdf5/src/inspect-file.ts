@@ -131,6 +131,7 @@ export async function indexGroups(path: string): Promise<GroupIndex | undefined>
     });
 }
 
+/** Opens a file and calls `read` with its root group's messages. Undefined if it is missing, incomplete or foreign. */
 async function withRoot<T>(
   source: string | Buffer | EmbeddedFile,
   read: (file: FileBytes, messages: readonly Message[]) => Promise<T>,
@@ -276,6 +277,7 @@ async function readLinks(
 
 /** Reads the links of a large group, which are stored consecutively in one heap block; see dense-links.ts. */
 async function readDenseLinks(file: FileBytes, at: number): Promise<(HardLink | undefined)[]> {
+  // The offsets are those of the fields that `heapHeader` writes. The links follow a block header of 21 bytes.
   const heap = await file.read(at, 146);
   assertOwnFormat(heap.toString("latin1", 0, 4) === "FRHP");
   const count = readUint64(heap, 70);
@@ -293,6 +295,7 @@ async function readDenseLinks(file: FileBytes, at: number): Promise<(HardLink | 
 
 /** Parses a link message. `link` is undefined for a soft or external link. */
 function parseLink(body: Buffer): { readonly link: HardLink | undefined; readonly bytes: number } {
+  // Expect the version and flags that `encodeLink` writes, which fix the offsets below.
   assertOwnFormat(body.length > 14 && body[0] === 1 && body[1] === 0x1d);
   const nameBytes = body.readUInt16LE(12);
   const end = 14 + nameBytes;
@@ -315,6 +318,7 @@ function datasetSummary(name: string, messages: readonly Message[]): DatasetSumm
       : { dtype: undefined, textType: type };
   // Copy the datatype, since a view would keep the whole start of the file in memory.
   const summary = { name, shape, datatype: Buffer.from(datatype), ...types };
+  // Only a contiguous layout (message version 3, class 1) has a single location.
   if (layout[0] !== 3 || layout[1] !== 1) return summary;
   const at = layout.readBigUInt64LE(2) === UNDEFINED ? undefined : readUint64(layout, 2);
   return { ...summary, contiguous: { at, bytes: readUint64(layout, 10) } };
@@ -333,6 +337,7 @@ async function readAttributes(
     const isScalar = body[spaceAt + 1] === 0;
     const name = body.toString("utf8", 9, typeAt - 1);
     const value = body.subarray(spaceAt + spaceBytes!);
+    // The datatype's class: 9 is a variable-length string, and 0 an integer.
     const kind = body[typeAt]! & 0x0f;
     if (isScalar && kind === 9) values.set(name, await readHeapText(file, value));
     if (isScalar && kind === 0 && value.length === 8) values.set(name, value.readBigInt64LE(0));

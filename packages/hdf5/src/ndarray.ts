@@ -1,5 +1,5 @@
-// Normalises typed arrays, nested lists and strided views to a C-ordered NDArray. Conversion between dtypes
-// is in convert.ts.
+// `asArray` normalises typed arrays, nested lists and strided views to a C-ordered NDArray, the one form that the
+// encoders accept. Conversion between dtypes is in convert.ts.
 import { isContiguous, sizeOf, stridesOf } from "@acme/runtime/values";
 import { convert } from "./convert.js";
 import {
@@ -118,7 +118,7 @@ function isView(value: object): value is NDArrayLike {
 
 function fromView(view: NDArrayLike): NDArray {
   const shape = checkedShape(view.shape);
-  const { data, dtype } = interpret(view);
+  const { data, dtype } = resolveDataAndDtype(view);
   const entries = isNumericDtype(dtype) ? numericInfo(dtype).entries : 1;
   const declaredStrides = view.stride ?? view.strides;
   const strides =
@@ -154,7 +154,7 @@ function checkedShape(dimensions: ArrayLike<number>): number[] {
   );
 }
 
-function interpret(view: NDArrayLike): Pick<NDArray, "data" | "dtype"> {
+function resolveDataAndDtype(view: NDArrayLike): Pick<NDArray, "data" | "dtype"> {
   const declared = view.dtype;
   const isUnspecified = declared === undefined || declared === "generic" || declared === "array";
   if (!isTypedArray(view.data)) {

@@ -1,5 +1,5 @@
-// Encodes object headers, the checksummed lists of messages that define groups and datasets, and their
-// attribute and fill value messages.
+// In HDF5, each group and dataset is defined by an object header: a checksummed list of typed messages.
+// `ObjectHeader` builds one. The functions after it encode the messages for fill values and attributes.
 
 import { totalBytes } from "@acme/runtime/values";
 import { ByteWriter } from "./bytes.js";
@@ -43,6 +43,10 @@ export function updateHeaderChecksum(file: Buffer, { address, bytes }: HeaderLoc
   file.writeUInt32LE(lookup3(file.subarray(address, end)), end);
 }
 
+/**
+ * Add the messages, then call `appendTo`. `addValues`, `addAddress` and `addOmitted` work like `add`, but also
+ * record an offset, so that copies of a template (`Stencil`, `filledGroup`) can be patched there.
+ */
 export class ObjectHeader {
   static readonly checksumBytes = CHECKSUM_BYTES;
   readonly #messages = new ByteWriter(256);
@@ -161,9 +165,9 @@ export function addAttributes(
 const compactAttributeInfo = Uint8Array.of(0, 0, ...new Uint8Array(16).fill(0xff));
 
 /**
- * Like {@link addAttributes}, with the message without which libhdf5 counts no attributes, so that R lists
- * none. Groups go without it: at a user's first edit, libhdf5 would move many attributes to dense storage,
- * which `inspectFile` cannot read.
+ * Like {@link addAttributes}, but also adds an attribute info message. Without it libhdf5 counts no attributes, so
+ * R lists none. Groups do not get that message: at a user's first edit, libhdf5 would move many attributes to dense
+ * storage, which `inspectFile` cannot read.
  */
 export function addDatasetAttributes(
   header: ObjectHeader,

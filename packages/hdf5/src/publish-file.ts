@@ -1,5 +1,6 @@
-// Publishes files atomically and durably: a file appears under its final name complete and flushed, or not
-// at all. If two writers publish the same name, the first wins unless `replace` is set.
+// Publishes files atomically and durably: a file appears under its final name complete and flushed, or not at all.
+// If two writers publish the same name, the first wins unless `replace` is set. `publishFile` writes an HDF5 tree,
+// and `publishBytes` any content. `PublishBatch`, in the second half, is cheaper for many small files.
 import { randomBytes } from "node:crypto";
 import { dirname } from "node:path";
 import { encodeParts } from "./encode-file.js";
@@ -111,7 +112,7 @@ export async function publishBytes(
   ]);
   if (prerequisite.status === "rejected") throw prerequisite.reason;
   if (publication.status === "fulfilled") return publication.value;
-  // Whatever the guard refuses also explains a failed write.
+  // If the guard throws now, its error is the likely cause of the failure, so report that one.
   options.guard?.();
   throw writeError(path, totalPartBytes(parts), publication.reason);
 }

@@ -1,4 +1,6 @@
-// The node types and constructors that describe the contents of an HDF5 file.
+// Describes the contents of an HDF5 file as a tree of plain objects, which `publishFile` or `encodeFile` then
+// writes. The node types and options come first. Their constructors follow: start with `file`, `group` and
+// `dataset`.
 import type { NDArray, TypedArray } from "./dtype.js";
 import type { FileRange } from "./file-range.js";
 import { type ArrayInput, asArray } from "./ndarray.js";

@@ -28,9 +28,9 @@ export async function attachedSetup(
   contact: ClusterContact | string,
 ): Promise<ClusterSetup> {
   const directory = openClusterDirectory(typeof contact === "string" ? contact : contact.folder);
-  const marker =
+  const stateFile =
     typeof contact === "string" ? findStateFile(directory.folder) : stateFilePath(contact);
-  const claim = claimCluster(marker);
+  const claim = claimCluster(stateFile);
   try {
     const setup = await restoreParts(system, claim.saved, directory);
     claim.commit();

@@ -1,4 +1,5 @@
 // The options of a job-queue cluster, `scale()` and `adapt()`, and their conversion to numbers of jobs.
+// `targetJobCount` converts the argument of `scale()`, and `toAdaptRules` that of `adapt()`.
 import type { Security } from "@acme/comm";
 import { parseBytes } from "@acme/config";
 import { isAcmeError } from "@acme/protocol";

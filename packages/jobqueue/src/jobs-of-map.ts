@@ -51,6 +51,7 @@ interface ClusterView {
 
 type ReconcilerView = Pick<Reconciler, "serveMap" | "reportRunning">;
 
+/** Each cluster creates one, which follows the cluster's events from then on. `BatchJobs` documents its members. */
 export class MapBatchJobs implements BatchJobs {
   readonly memoryBytes: number | undefined;
   #failedStart = deferred<string>();
@@ -105,7 +106,7 @@ export class MapBatchJobs implements BatchJobs {
     // The maximum must allow at least one whole job, which may have a whole node's workers.
     const maximum = workers === 0 ? 0 : Math.max(workers, processes);
     this.#reconciler.serveMap();
-    // Adapting lets the cluster submit again.
+    // `adapt()` resumes submissions, even if they had been given up.
     this.#stopReason = undefined;
     try {
       this.#cluster.adapt({ ...mapAdaptOptions, ...this.#bounds, maximum });
@@ -119,7 +120,7 @@ export class MapBatchJobs implements BatchJobs {
       this.#bounds?.maximum ?? this.#cluster.nWorkers,
       mapWorkerCount({ ...request, firstCalls: undefined }) ?? 1,
     );
-    // The next map gets a new chance.
+    // A failure during this map must not fail the next one.
     if (this.#stopReason !== undefined) this.#failedStart = deferred();
     this.#stopReason = undefined;
     const intervalMs = 1_000;

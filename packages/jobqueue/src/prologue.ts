@@ -1,5 +1,7 @@
-// Detects failing lines in a job's prologue. The job continues, since many such failures are harmless. It
-// records them in a separate file, because PBS and LSF deliver a job's output only after it has ended.
+// A job's prologue is the user's shell lines that run before the worker, such as `module load`. If one fails, the
+// job continues, since many such failures are harmless, but the user should be warned. `watchedPrologue` adds shell
+// code that records failures, and `prologueFailures` turns the records into messages. They go to a separate file,
+// because PBS and LSF deliver a job's output only after it has ended.
 import { dirname, join } from "node:path";
 import { clustersFolder } from "@acme/credentials";
 import { shellQuote } from "@acme/runtime/text";
@@ -8,7 +10,7 @@ import { shellQuote } from "@acme/runtime/text";
 export const prologueFailuresPath = (cluster: string): string =>
   join(clustersFolder(), "..", "logs", cluster, "prologue-failures");
 
-/** Wraps a prologue in shell code that records its failures in the file `failureLog`. */
+/** Wraps a prologue in shell code that records its failures in the file `failuresPath`. */
 export function watchedPrologue(prologue: readonly string[], failuresPath: string): string[] {
   if (prologue.length === 0) return [];
   const appendCommand = `mkdir -p ${shellQuote(dirname(failuresPath))} && echo "$*" >>${shellQuote(failuresPath)}`;
@@ -27,6 +29,7 @@ export function watchedPrologue(prologue: readonly string[], failuresPath: strin
 function checkedLines(prologue: readonly string[]): string[] {
   const lines = prologue.flatMap((entry) => entry.split("\n"));
   if (!lines.every(isCompleteCommand)) return lines;
+  // `2 * at` is the line's index in the returned list, which is also how the ERR trap identifies it.
   return lines.flatMap((line, at) => [line, `acme_note ${2 * at} $?`]);
 }
 
@@ -34,6 +37,7 @@ const quotedOrComment = /\\.|'[^']*'|"(?:\\.|[^"\\])*"|(?:^|\s)#.*/g;
 const continuationPattern =
   /['"`\\]|<<|(?:\||&&)\s*$|(?:^|[\s;])(?:if|case|for|while|until|function)\s|\(\)/;
 
+/** Whether a check can follow this line: it is a whole command, and does not read the previous exit code. */
 function isCompleteCommand(line: string): boolean {
   const unquoted = line.replaceAll(quotedOrComment, " ");
   const isBalanced = unquoted.split(/[({]/).length === unquoted.split(/[)}]/).length;

@@ -1,6 +1,6 @@
-// Lays out a graph with dependents to the right of their dependencies. Connected components are laid out
-// separately and placed side by side, or a thousand independent tasks would form one column. A few hundred
-// nodes take less than a second.
+// Lays out a graph with dependents to the right of their dependencies. Connected components are laid out separately
+// and placed side by side, or a thousand independent tasks would form one column. A few hundred nodes take less
+// than a second. Start at `layOut`. `relatedNodes` selects the part of a graph around chosen nodes.
 
 import type { GraphView } from "@acme/protocol/dashboard";
 import { addTo, getOrInsert } from "@acme/runtime/values";

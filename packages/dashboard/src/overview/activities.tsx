@@ -1,4 +1,5 @@
-// Shows the maps and batch jobs that clients report to the scheduler.
+// The overview's panels for the maps and batch jobs that clients report to the scheduler. `Maps` lists the progress
+// of each map, `MapSummary` shows the outcome of one that has ended, and `Jobs` is the table of jobs.
 import type { JobStatus, MapStatus } from "@acme/protocol/dashboard";
 import { clock, count, duration, number } from "../shell/formats.js";
 import { countUnfinishedCalls, endLabel } from "../shell/map-end.js";

@@ -1,5 +1,6 @@
-// Detects problems in the cluster's status and suggests remedies, most serious first. Each piece of advice
-// links to the view with the details.
+// Detects problems in the cluster's status and suggests remedies, most serious first. Each piece of advice links to
+// the view with the details. `advise` runs the rules in `allRules`. Each rule is a generator that yields at most
+// one piece of advice.
 import type { Failures, History, Status, WorkerStatus } from "@acme/protocol/dashboard";
 import { countFailures, groupByKind, listIncidents } from "../details/incidents.js";
 import { bytes, clock, count, duration, number } from "../shell/formats.js";
@@ -148,6 +149,7 @@ function* busyScheduler({ history }: ClusterSnapshot): Generator<Advice> {
   };
 }
 
+/** Applies if all threads are busy, nearly all with one function, and enough work waits to fill them again. */
 function* dominantFunction({ status }: ClusterSnapshot): Generator<Advice> {
   const { running, waiting } = clusterProgress(status);
   const [busiest] = [...functionProgress(status)].sort((a, b) => b.running - a.running);
@@ -164,6 +166,7 @@ function* dominantFunction({ status }: ClusterSnapshot): Generator<Advice> {
   };
 }
 
+/** Applies if at least half of the threads are idle, and at least half of the waiting work lacks a dependency. */
 function* idleThreads({ status }: ClusterSnapshot): Generator<Advice> {
   const { running, waiting } = clusterProgress(status);
   const { waiting: blockedCount = 0 } = status.tasks;
@@ -179,6 +182,7 @@ function* idleThreads({ status }: ClusterSnapshot): Generator<Advice> {
   };
 }
 
+/** Applies if the spilled results amount to at least 1 GiB and a fifth of all results held. */
 function* spilledResults({ status }: ClusterSnapshot): Generator<Advice> {
   const { spilledBytes, heldBytes } = status.memory;
   if (spilledBytes < heldBytes / 5 || spilledBytes < 2 ** 30) return;

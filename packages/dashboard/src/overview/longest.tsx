@@ -6,10 +6,10 @@ import { Steady } from "../shell/steady.js";
 import { linkTo } from "../shell/views.js";
 import { workUnit } from "./numbers.js";
 
-/** The most runs that the scheduler lists. */
+/** The most tasks that the scheduler lists. */
 const maxRows = 10;
 
-/** Has a row for each thread even while it is empty, since runs enter and leave the list every second. */
+/** Pads the table with blank rows, so that its height stays the same as tasks enter and leave the list. */
 export function LongestRunning({ status }: { status: Status }) {
   const { longest: runs = [], threads, workers } = status;
   const blankCount = Math.max(0, Math.min(maxRows, threads) - runs.length);

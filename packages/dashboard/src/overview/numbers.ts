@@ -1,5 +1,7 @@
-// Computes the overview's figures from a single scheduler response, so that done, running, waiting and
-// failed always add up to the total.
+// Computes the overview's figures from a single scheduler response, so that done, running, waiting and failed
+// always add up to the total. `clusterProgress` gives the totals, and `functionProgress` the same for each
+// function. The scheduler forgets a task once its result is released, so `pastFunctions` recovers the totals of
+// earlier functions from the task stream.
 import type { FunctionStatus, Status, Timeline, WorkerStatus } from "@acme/protocol/dashboard";
 
 export interface Progress {

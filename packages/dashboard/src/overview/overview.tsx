@@ -90,10 +90,11 @@ function OverviewContent({ status, isFinal }: ContentProps) {
 /** A program that runs one map after another is idle for less than this in between. */
 const betweenMapsMs = 3000;
 
+/** Returns the latest map once the cluster has shut down, or has been idle for `betweenMapsMs`. */
 function useFinishedMap(status: Status, isFinal: boolean): MapStatus | undefined {
   const map = endedMap(status, isFinal);
-  const work = useHeld(new Map(map ? [] : [["work", true]]), status.atMs, betweenMapsMs);
-  return isFinal || work.length === 0 ? map : undefined;
+  const recentWork = useHeld(new Map(map ? [] : [["work", true]]), status.atMs, betweenMapsMs);
+  return isFinal || recentWork.length === 0 ? map : undefined;
 }
 
 /** Returns all workers, with an extra request if the list in the status is truncated. */

@@ -1,4 +1,5 @@
-// Shows the workers with their activity, memory use and problems.
+// Shows the workers with their activity, memory use and problems. `Workers` is the overview's panel, which switches
+// from a table to a grid on a large cluster. `WorkersView`, at the end, is the full page with a search field.
 import type { WorkerStatus } from "@acme/protocol/dashboard";
 import { useState } from "preact/hooks";
 import { useAnswer } from "../shell/asking.js";
@@ -79,6 +80,7 @@ const pageSize = 100;
 const share = (part: number | null, total: number | null): number =>
   part === null || !total ? 0 : part / total;
 
+/** The headings that differ from their column's name in `sortKeys`. */
 const headings: Record<string, string> = {
   "at work": "busy",
   processor: "CPU",

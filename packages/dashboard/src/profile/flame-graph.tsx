@@ -7,6 +7,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { count, percent } from "../shell/formats.js";
 import { useWidth } from "../shell/parts.js";
 
+/** A rectangle of the flame graph: one function on the sampled stack. Unrelated to the calls of a map. */
 type Call = Frame<ProfileNode>;
 
 export function FlameGraph({ of: root, search }: { of: ProfileNode; search: string }) {

@@ -1,5 +1,6 @@
-// Previews the arrays that calls returned, as curves in one chart or as images. The report
-// contains the arrays already downsampled.
+// Previews the arrays that calls returned, as curves in one chart or as images. The report contains the arrays
+// already downsampled. `Arrays` is the report's panel for all filtered calls, and `CallArrays` shows those of one
+// call in its drawer.
 import type { ArrayPreview } from "@acme/protocol/dashboard";
 import { groupBy } from "@acme/runtime/values";
 import * as Plot from "@observablehq/plot";
@@ -80,6 +81,7 @@ export function CallArrays({ run, row }: { run: Run; row: number }) {
   );
 }
 
+/** Groups the previews that can be drawn together: same name, and same kind (curve, colour image or other image). */
 const groupPreviews = (previews: readonly ArrayPreview[]) => [
   ...groupBy(
     previews,

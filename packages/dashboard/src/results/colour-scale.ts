@@ -1,10 +1,10 @@
 // Chooses the range of a colour scale, so that one outlier does not give all other values the same colour.
 import { isLogarithmic } from "./plot-choice.js";
 
-/** A value is an outlier if it is this many times further from the middle 80 % of the values than those spread. */
+/** An outlier lies outside the range of the middle 80 % of the values, by more than this many times its width. */
 const outlierSpreads = 3;
 
-/** Takes finite values. `isClipped` says that outliers lie outside of the domain. */
+/** Returns the type and domain of a scale for finite values. `isClipped` is true if the domain leaves out outliers. */
 export function colourRange(values: readonly number[], { mayBeLog = true } = {}) {
   const sorted = values.toSorted((a, b) => a - b);
   const trimCount = sorted.length < 5 ? 0 : Math.ceil((sorted.length - 1) / 10);

@@ -35,6 +35,7 @@ const spellings: Readonly<Record<string, Operator>> = {
   "≤": "<=",
   "≥": ">=",
 };
+/** The operator to use when the sides are swapped: `8 < x` becomes `x > 8`. */
 const mirrored: Readonly<Record<string, Operator>> = { "<": ">", "<=": ">=", ">": "<", ">=": "<=" };
 
 const operatorPattern = /^\s*([<>=!]=|[<>=≤≥≠])\s*/;
@@ -51,6 +52,7 @@ const valuesListed = 5;
 
 const isEquality = (operator: Operator): boolean => operator === "=" || operator === "!=";
 
+/** Parses one filter text, starting at `conditions`. Methods consume what they recognize from the start of `#rest`. */
 class FilterParser {
   #rest: string;
   /** The longest names come first, so that `val loss` is not mistaken for `loss`. */
@@ -95,7 +97,7 @@ class FilterParser {
     // `converged`, `!scale` and `depth: 8` are meant as conditions.
     const named = this.#columnAt(this.#rest.replace(/^[-!]/, ""), /^(?:$|[\s,:])/);
     const word = this.#take(wordPattern);
-    if (named !== undefined && !this.#isCell(word))
+    if (named !== undefined && !this.#isCellText(word))
       throw new NotUnderstood(
         `${named.name} is a column: compare it with a value, or put it in quotes`,
       );
@@ -112,7 +114,7 @@ class FilterParser {
     return word;
   }
 
-  #isCell(word = ""): boolean {
+  #isCellText(word = ""): boolean {
     return this.#columns.some(({ texts }) => texts.has(word));
   }
 
@@ -164,7 +166,7 @@ class FilterParser {
       return operands;
     // Another word could be the unit of a number, or the rest of a mistyped text.
     const [word = ""] = wordPattern.exec(next) ?? [];
-    const isWord = numberIn(operands.at(-1)) !== undefined && this.#isCell(word);
+    const isWord = numberIn(operands.at(-1)) !== undefined && this.#isCellText(word);
     if (isWord || unsupportedPattern.test(word)) return operands;
     throw new NotUnderstood(
       `it is unclear whether ${word || next} belongs to the value of ${column.name}; ` +

@@ -23,6 +23,7 @@ const maxCurves = 5;
 /** A ranking shows this many settings from each end. */
 const maxRanks = 12;
 
+/** The means of the result `name`. Each column in `inputs` has one value per setting, at the setting's index `at`. */
 export interface Summary {
   readonly name: string;
   readonly inputs: readonly Column[];

@@ -1,4 +1,5 @@
-// Chooses a report's plots and scales from the columns of its table.
+// Chooses a report's plots and scales from the columns of its table. `plottableColumns` lists what can be plotted,
+// `defaultAxes` chooses what to plot it against, and `downsample` limits the number of points.
 import { type Column, extremeRows, type Run } from "./run.js";
 
 /** The maximum number of values on each axis of a heat map. */
@@ -34,6 +35,7 @@ export function isGrid(x: Column, y: Column): boolean {
 /** The one or two columns that a result is plotted against. */
 export type Axes = readonly [x: Column, second?: Column];
 
+/** Returns the axes of each plot: one heat map if exactly two inputs form a grid, and otherwise a plot per input. */
 export function defaultAxes({ inputs, ...run }: Pick<Run, "inputs" | "columns">): Axes[] {
   const [first = run.columns[0] as Column, second] = inputs;
   if (second === undefined) return [[first]];
@@ -54,6 +56,7 @@ export function isLogarithmic(values: readonly number[]): boolean {
 export function downsample(rows: readonly number[], column: Column): readonly number[] {
   if (rows.length <= maxPoints) return rows;
   const extremes = extremeRows(column, rows) ?? [];
+  // Multiples of the golden ratio spread evenly but have no period, which could coincide with that of an input.
   const isDrawn = (at: number) => ((at * (Math.sqrt(5) - 1)) / 2) % 1 < maxPoints / rows.length;
   return rows.filter((row, at) => isDrawn(at) || row === extremes[0] || row === extremes[1]);
 }

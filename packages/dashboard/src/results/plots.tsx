@@ -1,5 +1,6 @@
-// Plots a result against the inputs or against columns that the user selects, and lists its extremes. Only
-// rows that pass the table's filter are included.
+// Plots a result against the inputs or against columns that the user selects, and lists its extremes. Only rows
+// that pass the table's filter are included. `Plots` is the panel. This file holds its controls and captions;
+// result-charts.ts builds the charts.
 
 import { useMemo, useState } from "preact/hooks";
 import { count, number } from "../shell/formats.js";
@@ -26,6 +27,7 @@ interface Props {
   readonly open: OpenCall;
 }
 
+/** For a parameter search, shows the candidates first, and plots the single calls ("fits") only on request. */
 export function Plots(props: Props) {
   const [wantsFits, setWantsFits] = useState(false);
   const { search } = props.run.page;
@@ -140,6 +142,7 @@ function CallCharts({
   );
 }
 
+/** Returns a panel's note on how many calls pass the filter, or undefined if no filter is set. */
 export const filteredText = (run: Run, rows: readonly number[]): string | undefined =>
   rows === run.rows
     ? undefined

@@ -19,6 +19,7 @@ export interface ChartInput {
 }
 
 const labelChars = 32;
+/** The approximate width of a character in an axis label. */
 export const charPx = 6.5;
 /** Above this many distinct values, colours use a continuous scale instead of categories. */
 export const maxColourLevels = 10;
@@ -156,6 +157,10 @@ export function pointsChart(chartInput: ChartInput): Plot.PlotOptions {
   };
 }
 
+/**
+ * Marks the mean at each x: with a line on a numeric axis, and otherwise with diamonds. Returns null unless the
+ * values of x repeat, or x is numeric and the only input.
+ */
 function meansMark(
   { run, rows: all, result, x }: ChartInput,
   { xAt, isNumeric }: { xAt: (row: number) => number | string; isNumeric: boolean },
@@ -248,6 +253,7 @@ interface GridCell {
 const valueText = (value: number): string =>
   Math.abs(value) >= 1e6 ? Number(value.toPrecision(3)).toExponential() : tickText(value);
 
+/** Draws a heat map from cells whose values are already computed. */
 export function gridChart(
   cells: readonly GridCell[],
   { x, y, width, label }: { x: Column; y: Column; width: number; label: string },

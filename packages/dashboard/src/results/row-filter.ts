@@ -1,4 +1,6 @@
-// Filters the rows of a report and the means of their settings, sorts the rows, and writes them as CSV.
+// The operations on a report's table, whose rows are passed around as indexes. `filterRows` applies the user's
+// filter, which filter-parser.ts parses. `filterRepetitions` applies it to the means of each setting (a combination
+// of inputs that was run several times). `sortRows` and `toCsv` order and export the rows.
 import type { Cell, PageColumn, Repetitions } from "@acme/protocol/dashboard";
 import { booleanText, escapeFormula, roundedText } from "@acme/runtime/text";
 import { compareKeys, groupBy, numberIn, toSortKey } from "@acme/runtime/values";
@@ -61,7 +63,10 @@ function wordTest({ columns }: Run, word: string): RowTest {
 const isShownAs = (cell: Cell | undefined, number: number | undefined): boolean =>
   typeof cell === "number" && Number(roundedText(cell)) === number;
 
-/** Takes the most exact reading of the operand that some cell has. */
+/**
+ * Returns the test for `column = operand`. Tries the operand as a text of the column, a missing value, a boolean
+ * and a number, in that order.
+ */
 function equalityTest({ texts, values }: Column, operand: string): CellTest {
   if (texts.has(operand)) return (cell) => cell === operand;
   if (isMissingWord(operand)) return (cell) => cell === null;

@@ -1,5 +1,5 @@
-// The data model of a results report: columns with their numeric and distinct values, and descriptions of
-// calls.
+// The data model of a results report. `Run` wraps the data embedded in the page: a table with one row per call.
+// Each `Column` derives what plots and filters need from its values, such as numbers and distinct values.
 import type { Cell, PageColumn, ResultsPage } from "@acme/protocol/dashboard";
 import { inputText, roundedText } from "@acme/runtime/text";
 import { compareKeys, groupBy, numberIn, toSortKey } from "@acme/runtime/values";
@@ -18,6 +18,7 @@ export function booleanIn(cell: Cell | undefined): boolean | undefined {
 
 export const isMissingWord = (word: string): boolean => /^(?:null|None|)$/.test(word);
 
+/** A column of the table. Its values never change, so derived lists are computed on first use and cached. */
 export class Column implements PageColumn {
   readonly name: string;
   readonly role: PageColumn["role"];
@@ -111,6 +112,10 @@ export class Column implements PageColumn {
 /** The maximum number of inputs in the one-line description of a call. */
 const maxInputsShown = 6;
 
+/**
+ * The report's data, created once per page. A `row` is an index into the columns. It can differ from the call's
+ * number, since a large report has only a sample of the calls; `callAt` and `rowOf` convert between the two.
+ */
 export class Run {
   readonly page: ResultsPage;
   readonly columns: readonly Column[];
@@ -132,7 +137,7 @@ export class Run {
     return this.columns.find((column) => column.name === name) as Column;
   }
 
-  /** Returns one of the table's last columns, whatever prefix its name has. */
+  /** Finds a column of details, such as the seed, by its kind, since its name may have a prefix. */
   detail(kind: NonNullable<PageColumn["detail"]>): Column | undefined {
     return this.columns.find(({ detail }) => detail === kind);
   }

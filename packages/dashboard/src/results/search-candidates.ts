@@ -16,7 +16,10 @@ export function scoreText(cell: Cell | undefined): string {
   return cell.toFixed(Math.max(0, scoreDigits - (size < 10 ? 0 : Math.floor(Math.log10(size)))));
 }
 
-/** @param metric - an index into the search's metrics */
+/**
+ * `metric` is an index into the search's metrics. In the result, `at` is the position in `candidates`, `basis`
+ * describes failed or unfinished fits, and `note` is the asterisk that marks such a candidate.
+ */
 export function describeCandidates({ candidates, parameters, folds }: Search, metric: number) {
   return candidates.map(({ index, scores, failedFits, unfinishedFits }, at) => {
     const { mean, std, rank } = scores[metric] as Candidate["scores"][number];

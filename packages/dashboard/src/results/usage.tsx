@@ -18,6 +18,7 @@ const maxLinearRatio = 30;
 interface Measure {
   readonly title: string;
   readonly column: string;
+  /** The heading of the list of calls with the highest values. */
   readonly most: string;
   readonly format: (value: number) => string;
   readonly requested: RequestedLimit | undefined;
@@ -64,6 +65,7 @@ function Distribution({ run, open, measure }: { run: Run; open: OpenCall; measur
     const { what = "", amount } = requested ?? {};
     if (typeof amount !== "object")
       return histogram(rows.map(valueAt), format, amount && [what, amount]);
+    // Each call has its own request, so plot the percentage of it that the call used.
     const shares = rows.map((row) => (100 * valueAt(row)) / (amount[row] as number));
     const chart = histogram(
       shares.filter(Number.isFinite),

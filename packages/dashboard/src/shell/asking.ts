@@ -1,5 +1,6 @@
-// Polls for the data that views show. `useAnswer` repeats a request while its view is mounted. Identical
-// requests are shared, and a hidden tab polls less often.
+// Polls for the data that views show. Views use the hooks in the second half of this file: `useAnswer` repeats a
+// request while its view is mounted, and `usePolling` does so with a custom function. The page's one `QueryClient`
+// shares identical requests, and polls less often in a hidden tab.
 import { createContext } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 import type { Responses, Source } from "../source.js";
@@ -151,7 +152,7 @@ export function usePolling<T>(polledQuery: PolledQuery<T>): QueryState<T> {
  *
  * @example
  * const asked = useAnswer("task.json", { key });
- * return <Answer of={asked}>{(task) => <p>{task.why}</p>}</Answer>;
+ * return <QueryResult of={asked}>{(task) => <p>{task.why}</p>}</QueryResult>;
  */
 export function useAnswer<P extends keyof Responses>(
   path: P,

@@ -1,5 +1,6 @@
-// Long-polls for the final state that a scheduler sends on a clean shutdown. This needs no timer, so it
-// also works in a background tab.
+// After a scheduler has shut down, the page should still show how its work ended. `awaitFinalState` long-polls for
+// the final state that a scheduler sends on a clean shutdown. This needs no timer, so it also works in a background
+// tab.
 import type { Ending } from "@acme/protocol/dashboard";
 
 const retryMs = 2000;

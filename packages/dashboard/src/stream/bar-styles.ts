@@ -1,10 +1,11 @@
-// The styles ("looks") of task stream bars. Each function has a colour. Failures and other activities also
-// have a pattern, so that they are recognizable without colour.
+// The styles of task stream bars. Each function has a colour. Failures and other activities also have a pattern, so
+// that they are recognizable without colour. `currentStyles` renders them as the pixel tiles that raster.ts paints
+// with.
 import { type BarKind, barKinds } from "@acme/protocol/dashboard";
 import { functionColours, toneColour } from "../shell/colours.js";
 import type { BarStyles } from "./raster.js";
 
-/** The looks that do not belong to a function, in index order. */
+/** The styles that do not belong to a function, in index order. */
 export const reservedStyles = ["failed", "waiting", "transfer", "disk", "convert"] as const;
 export type ReservedStyle = (typeof reservedStyles)[number];
 
@@ -34,6 +35,7 @@ const patterns: Readonly<Record<ReservedStyle, (x: number, y: number) => boolean
 export const toImageData = (pixels: Uint32Array<ArrayBuffer>, width: number): ImageData =>
   new ImageData(new Uint8ClampedArray(pixels.buffer), width);
 
+/** Builds an 8 × 8 tile (64 pixels) for each style in the current theme: first the functions', then the reserved. */
 export function currentStyles(): BarStyles {
   const colours = functionColours();
   const count = colours.length + reservedStyles.length;

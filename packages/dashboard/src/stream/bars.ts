@@ -45,6 +45,7 @@ type TimelineHeader = Pick<
 
 const longPauseSeconds = 30;
 
+/** All bars received so far. feed.ts keeps one instance for the page, and calls `update` on it with each poll. */
 export class StreamBars {
   header: TimelineHeader = {
     startMs: 0,
@@ -62,6 +63,7 @@ export class StreamBars {
   recentMs = 0;
   /** Incremented with each response. */
   revision = 0;
+  /** The scheduler's version of the parts. When it changes, all parts are replaced. −1 before the first response. */
   #epoch = -1;
   #parts: BarBlock[] = [];
   /** The growing and running bars, which each response replaces. */
@@ -118,7 +120,7 @@ export class StreamBars {
     return beginMs + earliestBusy * 1000;
   }
 
-  /** Yields the pieces that overlap a time range. */
+  /** Yields the blocks that overlap a time range. */
   *blocks(fromMs = Number.NEGATIVE_INFINITY, toMs = Number.POSITIVE_INFINITY): Generator<BarBlock> {
     for (const blockList of [this.#parts, this.#liveBlocks]) {
       for (const block of blockList) {

@@ -28,6 +28,7 @@ export function useGestures(ref: RefObject<HTMLElement | null>, gestures: Gestur
 }
 
 function listen(element: HTMLElement, handlers: { current: Gestures }, signal: AbortSignal): void {
+  // The last x position of each pressed pointer, by id. Dragging one pans, and two make a pinch that zooms.
   const pointers = new Map<number, number>();
   let movedPixels = 0;
   const localPosition = (event: MouseEvent) => {

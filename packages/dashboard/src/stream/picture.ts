@@ -1,4 +1,5 @@
-// Draws the task stream on a canvas: the bars with their labels, the row labels and the time axis.
+// Draws the task stream on a canvas: the bars with their labels, the row labels and the time axis. Start at
+// `StreamRenderer.draw`. The pixels of the bars come from raster.ts.
 import { toneColour } from "../shell/colours.js";
 import { currentStyles, toImageData } from "./bar-styles.js";
 import type { StreamBars } from "./bars.js";
@@ -24,6 +25,7 @@ const charWidth = 6;
 
 const canvasHeight = (rows: Rows): number => rows.height + axisHeight;
 
+/** Lives as long as its task stream is shown, and reuses its buffers and colours from frame to frame. */
 export class StreamRenderer {
   readonly #raster = new Raster();
   /** An offscreen canvas for scaling, which `putImageData` cannot do. */

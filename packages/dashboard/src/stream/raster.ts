@@ -1,20 +1,20 @@
-// Rasterizes bars. For each row and pixel column, it computes the share of the row's threads in each
-// activity, so that bars narrower than a pixel still count and a row can represent many threads. The cost
-// depends on the visible bars and pixels, not on the length of the run. A "look" is the colour or pattern
-// of one function or activity.
+// Turns the bars of the task stream into pixels. For each row and pixel column, `Raster.paint` computes the share
+// of the row's threads in each activity, so that bars narrower than a pixel still count and a row can represent
+// many threads. The cost depends on the visible bars and pixels, not on the length of the run. A "style" is the
+// colour or pattern of one function or activity.
 import type { BarBlock, StreamBars } from "./bars.js";
 import type { Row, Rows } from "./rows.js";
 
 /** The styles of bars, as canvas pixel values. */
 export interface BarStyles {
   readonly count: number;
-  /** The number of solid looks for functions. They come first, followed by the look for failures. */
+  /** The number of solid styles for functions. They come first, followed by the style for failures. */
   readonly functions: number;
-  /** A repeating tile of 8 × 8 pixels for each look. */
+  /** A repeating tile of 8 × 8 pixels for each style. */
   readonly tiles: Uint32Array;
-  /** The look for each of `barKinds`, or −1 to use the function's look. */
+  /** The style for each of `barKinds`, or −1 to use the function's style. */
   readonly ofKind: Int8Array;
-  /** Returns the look for an index into `Timeline.functions`. */
+  /** Returns the style for an index into `Timeline.functions`. */
   functionStyle(index: number): number;
 }
 
@@ -48,13 +48,17 @@ const minWidePixels = 40;
 const maxWideBars = 400;
 const markWidth = 2;
 
+/**
+ * Paints a frame in two passes: `#addBlock` records where each bar starts and ends, and `#fill` sums those changes
+ * from left to right. Buffers are reused, so the returned pixels are valid only until the next `paint`.
+ */
 export class Raster {
   /**
-   * The change in share from the previous column, indexed by look, column and row. Bars arrive in time
+   * The change in share from the previous column, indexed by style, column and row. Bars arrive in time
    * order, so this layout keeps consecutive writes close together in memory.
    */
   #shareDeltas = new Float32Array(0);
-  /** Whether each look occurs in the frame. */
+  /** Whether each style occurs in the frame. */
   #used = new Uint8Array(0);
   /** Columns of a row in which something failed. */
   #failureMarks = new Uint8Array(0);
@@ -65,17 +69,17 @@ export class Raster {
     this.#clear(rows.rows.length, styles.count, width);
     const wide: WideBar[] = [];
     let mergedBars = 0;
-    for (const piece of bars.blocks(fromMs, toMs))
-      mergedBars += this.#add(piece, styles, frame, wide);
+    for (const block of bars.blocks(fromMs, toMs))
+      mergedBars += this.#addBlock(block, styles, frame, wide);
     const size = width * Math.max(1, Math.round(rows.height * scale));
     if (this.#pixels.length === size) this.#pixels.fill(0);
     else this.#pixels = new Uint32Array(size);
     this.#fill(this.#pixels, styles, frame);
-    this.#showMarks(this.#pixels, styles, frame);
+    this.#paintFailureMarks(this.#pixels, styles, frame);
     return { pixels: this.#pixels, wide, mergedBars };
   }
 
-  /** Resets the buffers, skipping looks that the last frame did not use. */
+  /** Resets the buffers, skipping styles that the last frame did not use. */
   #clear(rows: number, styles: number, width: number): void {
     const size = rows * (width + 1);
     if (this.#shareDeltas.length !== size * styles) {
@@ -91,8 +95,13 @@ export class Raster {
     this.#failureMarks.fill(0);
   }
 
-  /** Accumulates the bars of a piece, and returns how many are narrower than a pixel. */
-  #add({ columns, length }: BarBlock, styles: BarStyles, frame: Frame, wide: WideBar[]): number {
+  /** Accumulates the bars of a block, and returns how many are narrower than a pixel. */
+  #addBlock(
+    { columns, length }: BarBlock,
+    styles: BarStyles,
+    frame: Frame,
+    wide: WideBar[],
+  ): number {
     const { rows, fromMs, toMs, width, across } = frame;
     const { startMs, durationMs, busyMs, lane, kind, failed } = columns;
     const { rowOfLane } = rows;
@@ -111,7 +120,7 @@ export class Raster {
       this.#used[style] = 1;
       const at = style * (width + 1) * rowCount + row;
       const share = span > 0 ? Math.min(1, (busyMs[i] as number) / (durationMs[i] as number)) : 1;
-      if ((failed[i] as number) > 0) this.#mark(row * width, from, width);
+      if ((failed[i] as number) > 0) this.#markFailure(row * width, from, width);
       if (span < 1) {
         const x = at + Math.max(0, Math.floor(from)) * rowCount;
         steps[x] = (steps[x] as number) + span * share;
@@ -135,12 +144,12 @@ export class Raster {
   }
 
   /** Marks a failure, so that it is visible however short the run was. */
-  #mark(at: number, from: number, width: number): void {
+  #markFailure(at: number, from: number, width: number): void {
     const x = Math.max(0, Math.floor(from));
     this.#failureMarks.fill(1, at + x, at + Math.min(width, x + markWidth));
   }
 
-  #showMarks(pixels: Uint32Array, styles: BarStyles, { rows, width, scale }: Frame): void {
+  #paintFailureMarks(pixels: Uint32Array, styles: BarStyles, { rows, width, scale }: Frame): void {
     const colour = styles.tiles[64 * styles.functions] as number;
     for (
       let at = this.#failureMarks.indexOf(1);
@@ -155,7 +164,7 @@ export class Raster {
   }
 
   /**
-   * Stacks the looks in each row, with heights proportional to their shares of its threads. Adjacent
+   * Stacks the styles in each row, with heights proportional to their shares of its threads. Adjacent
    * columns are usually equal, so they are merged into one rectangle, which is painted when the height
    * changes.
    */
@@ -169,8 +178,9 @@ export class Raster {
     const boxCount = styles.count * count;
     const steps = this.#shareDeltas;
     const shares = new Float32Array(boxCount);
-    const belows = new Float32Array(boxCount);
-    const aboves = new Float32Array(boxCount);
+    // For each style and row, the height of the stack in the previous column, without and with that style.
+    const stackedBelow = new Float32Array(boxCount);
+    const stackedThrough = new Float32Array(boxCount);
     const boxLefts = new Int32Array(boxCount);
     const boxTops = new Int32Array(boxCount);
     const boxBottoms = new Int32Array(boxCount);
@@ -184,8 +194,8 @@ export class Raster {
           const box = style * count + row;
           const step = steps[at + row] as number;
           const below = filled[row] as number;
-          if (step === 0 && below === belows[box] && x < width) {
-            filled[row] = aboves[box] as number;
+          if (step === 0 && below === stackedBelow[box] && x < width) {
+            filled[row] = stackedThrough[box] as number;
             continue;
           }
           const share = (shares[box] as number) + step;
@@ -193,8 +203,8 @@ export class Raster {
             share > minShare && x < width ? share * (perThread[row] as number) : 0;
           const above = Math.min(heights[row] as number, below + addedHeight);
           shares[box] = share;
-          belows[box] = below;
-          aboves[box] = above;
+          stackedBelow[box] = below;
+          stackedThrough[box] = above;
           filled[row] = above;
           const high = (bottoms[row] as number) - ((above + 0.5) | 0);
           const low = (bottoms[row] as number) - ((below + 0.5) | 0);

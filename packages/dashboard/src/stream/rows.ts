@@ -1,6 +1,6 @@
 // Assigns the task stream's lanes to rows. Each thread gets its own row if there is room. Otherwise a row
-// represents one or more workers, and shows the share of their threads that are busy. A lane holds the bars
-// of one thread, or a worker's transfers or waiting tasks.
+// represents one or more workers, and shows the share of their threads that are busy. A lane holds the bars of one
+// thread, or a worker's transfers or waiting tasks. Start at `arrangeRows`.
 
 import type { TimelineLane } from "@acme/protocol/dashboard";
 import { addTo } from "@acme/runtime/values";

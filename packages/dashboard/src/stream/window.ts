@@ -1,12 +1,16 @@
-// Computes the task stream's visible time window, with zooming and panning. Times are relative to the
-// scheduler's start. A run extends from the first task to the present, or to the end of the last task if
-// the cluster is idle.
+// Computes the task stream's visible time window. A `TimeView` is what the user has chosen by zooming and panning,
+// and `visibleWindow` resolves it to a `TimeWindow`. `ticks` and `tickLabel` produce the time axis. Times are
+// relative to the scheduler's start, except those of ticks, which are epoch milliseconds.
 
 export interface TimeWindow {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
+/**
+ * The whole time axis: from the first task to the present, or to the end of the last task if the cluster is idle.
+ * Unrelated to the run of a map.
+ */
 export interface Run extends TimeWindow {
   /** The start of the latest period of continuous activity. */
   readonly recentMs: number;

@@ -33,6 +33,10 @@ export interface AllocationParts {
   warn(text: string): void;
 }
 
+/**
+ * Starts the job steps when it is constructed, and keeps them running until `close`. `failed` resolves if the
+ * scheduler ends or all nodes have been given up; the owner must then still call `close`.
+ */
 export class AllocationCluster implements ClusterHandle {
   readonly schedulerAddress: string;
   readonly security: Security;

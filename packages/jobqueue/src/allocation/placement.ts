@@ -1,4 +1,6 @@
-// Computes the number and size of the workers on each node of an allocation.
+// A map that runs inside a SLURM allocation must divide the nodes among its workers. `placeWorkers` computes the
+// number and size of the workers on each node. `fewerWorkersWarning` tells the user if the workers' own memory
+// leaves room for fewer calls.
 import { callsPerGpu, localResources, mapLimits, type ProvideOptions } from "@acme/client";
 import { formatBytes, pluralize } from "@acme/runtime/text";
 import { AllocationError } from "../errors.js";
@@ -30,7 +32,7 @@ type PlacementRequest = Pick<
   "needs" | "workers" | "calls" | "memPerWorker" | "callsDiffer" | "optionStyle"
 >;
 
-/** The GPUs that a node's workers use together. Those with shares spread over all that there are. */
+/** Counts the GPUs that a node's workers use. Workers that need a fraction of a GPU spread over all of them. */
 export const usedGpus = ({ node, count, gpus }: NodeWorkers): number =>
   gpus > 0 && gpus < 1 ? Math.min(count, node.gpus) : count * gpus;
 
@@ -123,6 +125,10 @@ function fittingSizeHint(nodes: readonly AllocatedNode[], request: PlacementRequ
   return loss === undefined ? "" : ` (${loss.atMost} fits)`;
 }
 
+/**
+ * Compares how many calls fit at once with the workers' own memory (`workers`) and `without` it. `atMost` names the
+ * largest memory request that would avoid the loss. Undefined if nothing is lost, or there is no such request.
+ */
 function overheadLoss(nodes: readonly AllocatedNode[], request: PlacementRequest) {
   const { needs = {}, workers: limit = Infinity, calls = Infinity } = request;
   const call = requestedCallMemory(request);
@@ -144,6 +150,7 @@ function overheadLoss(nodes: readonly AllocatedNode[], request: PlacementRequest
   return { workers, without: withoutOverhead, atMost: atMostText(maxMib, call.spell) };
 }
 
+/** Returns how many workers of this size fit on a node. */
 function nodeCapacity({ cpus, memoryBytes, gpus }: AllocatedNode, size: Size): number {
   const byMemory = size.memoryBytes && memoryBytes ? memoryBytes / size.memoryBytes : Infinity;
   const byGpus = size.gpus ? (gpus * callsPerGpu(size.gpus)) / Math.ceil(size.gpus) : Infinity;

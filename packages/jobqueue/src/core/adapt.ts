@@ -1,7 +1,8 @@
-// Adaptive scaling. Sets the number of jobs from the scheduler's target (its "wish"), the user's bounds and
-// the state of the queue. Scaling up is immediate, and scaling down is delayed. The scheduler chooses which
-// workers to retire, and a job is always retired as a whole, after its workers have handed over their
-// results. See state.ts for slots, detached runs and coordinators.
+// Adaptive scaling. Sets the number of jobs from the scheduler's target (its "wish"), the user's bounds and the
+// state of the queue. Scaling up is immediate, and scaling down is delayed. The scheduler chooses which workers to
+// retire, and a job is always retired as a whole, after its workers have handed over their results. See state.ts
+// for slots, detached runs and coordinators. Each round has up to three steps: `requestTarget` asks the scheduler,
+// `scaleToTarget` acts on its answer, and `drainSurplusJobs` retires the workers that it has chosen.
 
 import { isCoordinatorSlot } from "./detached.js";
 import { cancel, drain, stopSubmitting } from "./job-ends.js";

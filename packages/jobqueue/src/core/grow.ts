@@ -1,6 +1,6 @@
-// Submits and retires jobs to match the target number, and handles the results of submissions. A scale
-// request is answered once all the jobs that it needs are in the queue. See state.ts for slots, detached
-// runs, coordinators and standby jobs.
+// Makes the number of jobs match the target. In each step, `shrink` retires surplus jobs and `grow` submits missing
+// ones. `onSubmitted` and `onSubmitFailed` handle the result of a submission. A scale request is answered once all
+// the jobs that it needs are in the queue. See state.ts for slots, detached runs, coordinators and standby jobs.
 import type { JobRef } from "../drivers/driver.js";
 import {
   clearFailureObstacle,

@@ -1,5 +1,7 @@
-// Drains and cancels jobs, and backs off after job failures. Also logs how jobs ended, combining many
-// identical endings into one line. See state.ts for slots, detached runs and coordinators.
+// The ways in which the job-queue core ends a job: `drain` lets its workers finish first, `cancel` has the batch
+// system kill it, and `awaitExit` gives it time to exit by itself. `recordFailure` delays submissions after a job
+// has failed. `recordEnd` and `logEndedJobs` log how jobs ended, combining many identical endings into one line.
+// See state.ts for slots, detached runs and coordinators.
 import { getOrInsert } from "@acme/runtime/values";
 import { isCoordinatorSlot } from "./detached.js";
 import { isSuspended } from "./job-states.js";

@@ -4,6 +4,7 @@ import type { JobStatus } from "../drivers/driver.js";
 
 /** Whether a job is suspended. Drivers report such a job as running, since it keeps its processes. */
 export const isSuspended = (status: JobStatus | null): boolean =>
+  // The words of SLURM, HTCondor and LSF, of Moab and OAR, and the state letters of PBS and Grid Engine.
   status?.state === "running" && /SUSP|Susp|^(?:STOPPED|R?[sSTU])$/.test(status.word);
 
 /**

@@ -1,6 +1,7 @@
-// The inputs and outputs of the job-queue core, the state machine that decides which jobs to submit and
-// cancel. Events are plain data, and are the only way to change its state. The outbox lists the actions for
-// the shell, the code that performs I/O. See state.ts for slots and detached runs.
+// The inputs and outputs of the job-queue core, the state machine that decides which jobs to submit and cancel.
+// Events are plain data, and are the only way to change its state. The outbox lists the actions for the shell, the
+// code that performs I/O. See state.ts for slots and detached runs. The two main types are `ReconcileEvent` and
+// `ReconcileOutbox`.
 import type { JobDemand } from "@acme/client";
 import type { BatchOutcome, JobRef, JobStatus } from "../drivers/driver.js";
 import type { AdaptRules } from "./limits.js";
@@ -116,6 +117,7 @@ export interface Forecast {
   readonly never: boolean;
 }
 
+/** The actions that a step requests. The step fills it in, and the shell then carries them out. */
 export class ReconcileOutbox {
   submit: Submission[] = [];
   cancel: JobRef[] = [];

@@ -1,6 +1,6 @@
-// Applies the results of polling the batch system, and schedules the next poll. Polls are frequent while
-// changes are expected, rare in a steady state, and back off while the batch system is not answering. See
-// state.ts for slots, detached runs and the supervisor.
+// Keeps the job-queue core's records in line with the batch system's queue. `onPoll` applies a listing of the
+// queue, and `planPoll` schedules the next. Polls are frequent while changes are expected, rare in a steady state,
+// and back off while the batch system is not answering. See state.ts for slots, detached runs and the supervisor.
 import type { JobRef, JobStatus } from "../drivers/driver.js";
 import { recordAccepted } from "./detached.js";
 import { cancel } from "./job-ends.js";

@@ -1,5 +1,6 @@
-// The state of the job-queue core, which decides when to submit and cancel the jobs of one cluster, and
-// read-only queries on that state. Each job is tracked by a `Slot`.
+// The state of the job-queue core, which decides when to submit and cancel the jobs of one cluster.
+// `ReconcileState` is the whole state, and has a `Slot` for each job. The rest of the file is mostly queries on
+// those two.
 //
 // A detached run is a map that continues without the user's process. Its coordinator is the process that
 // runs the scheduler and sends the calls, often inside one of the jobs. A standby job waits in the queue to
@@ -67,6 +68,7 @@ export interface DetachedState extends DetachedOptions {
   reportedDemand: string;
 }
 
+/** Lives as long as its cluster. `step` (step.ts) updates it in place. */
 export class ReconcileState {
   /** Null unless the cluster's jobs belong to a detached run. */
   readonly detached: DetachedState | null;
@@ -178,6 +180,7 @@ export interface ReconcileOptions {
 
 export const maxEndedJobs = 200;
 
+/** What the functions of the core share during one step. They name this parameter `turn`. */
 export interface StepContext {
   readonly state: ReconcileState;
   readonly out: ReconcileOutbox;
@@ -188,18 +191,21 @@ export interface StepContext {
   readonly endings: Map<string, EndGroup>;
 }
 
+/** Our record of one job, from before its submission until it has ended. Unrelated to a worker's slots for tasks. */
 export class Slot {
   readonly id: number;
   readonly submission: number;
   /** Null until the submit command has returned. */
   ref: JobRef | null = null;
   phase: Phase = "submitting";
+  /** When the job entered its phase. */
   sinceMs: number;
   status: JobStatus | null = null;
   /** When the job was last listed in the queue. */
   namedMs: number;
   /** Whether the queue has ever listed the job, so that its absence means that it has ended. */
   wasListed = false;
+  /** The job's connected workers, without its Python workers. */
   workers: readonly WorkerView[] = [];
   /** All workers of the job, including its Python workers. */
   members: readonly WorkerView[] = [];

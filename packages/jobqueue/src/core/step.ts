@@ -7,7 +7,7 @@
 // - After an unanswered submission, nothing is submitted until the queue has been polled.
 // - Nothing is submitted while the cluster is closing or detaching.
 //
-// For example, `scale` to 2 jobs creates two `submitting` slots and one submission. The event `onSubmitted`
+// For example, `scale` to 2 jobs creates two `submitting` slots and one submission. The event `submitted`
 // makes them `queued` and answers the request. A slot becomes `starting` when `polled` shows its job as
 // running, and `up` when `workers` lists all its workers.
 

@@ -266,8 +266,8 @@ function onJobEnded(turn: StepContext, slot: Slot, outcome: BatchOutcome | "lost
   }
   if (slot.leaveReason !== null) return;
   const endText = describeEnd(slot, outcome);
-  // Workers that get the warning signal may exit before they are asked to.
-  // So may those of a map on any signal: its calls limit how often they are interrupted.
+  // Workers that get the warning signal may exit before they are asked to. The workers of a map may do so on
+  // any signal. That need not count as a job failure, since the map limits how often a call is interrupted.
   const mayExit =
     slot.phase === "up" || (slot.phase === "silent" && (slot.isNearLimit || state.servesMap));
   const exitedNormally = mayExit && outcome === "completed";

@@ -1,6 +1,7 @@
-// The part of a cluster's setup that is specific to a detached run, a map that continues without the user's process.
-// An ordinary cluster has a watchdog that cancels its jobs when that process dies. This cluster instead
-// records its jobs, so that the next coordinator (the process that drives the run) can adopt them.
+// The part of a cluster's setup that is specific to a detached run, a map that continues without the user's
+// process. An ordinary cluster has a watchdog that cancels its jobs when that process dies. This cluster instead
+// records its jobs, so that the next coordinator (the process that drives the run) can adopt them. `detachedSetup`,
+// at the end, finds the jobs to adopt and returns the callbacks that record new ones.
 import type { KeptCluster, RunProcess } from "@acme/client";
 import { shellQuote } from "@acme/runtime/text";
 import type { DetachedSetup } from "../cluster-setup.js";

@@ -1,5 +1,7 @@
-// Records a detached run's clusters and jobs in its private folder. Each submission gets its own file,
-// because several machines write there and appending to one file is not safe on NFS.
+// A detached run is driven by one process after another, and each must know what the earlier ones did. These
+// functions write and read JSON records in the run's private folder, in this order: submitted jobs, cancelled jobs,
+// outcome jobs, the run's start, and each cluster's options. Each submission gets its own file, because several
+// machines write there and appending to one file is not safe on NFS.
 
 import { randomUUID } from "node:crypto";
 import { renameSync, writeFileSync } from "node:fs";

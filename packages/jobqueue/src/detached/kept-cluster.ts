@@ -1,6 +1,8 @@
-// Restarts a cluster of a detached run from the options recorded at its first start. The partitions are not
-// queried again, because that may fail on a compute node, and all jobs must stay identical. A detached run
-// is a map that continues without the user's process, driven by a coordinator process.
+// Restarts a cluster of a detached run from the options recorded at its first start. The partitions are not queried
+// again, because that may fail on a compute node, and all jobs must stay identical. A detached run is a map that
+// continues without the user's process, driven by a coordinator process. `continueCluster` is for a new
+// coordinator, and `startFromRecord` also serves a process that only submits jobs. A "kept" cluster is one that
+// belongs to such a run.
 import type { KeptCluster, ProvideOptions } from "@acme/client";
 import { clusterClasses } from "../attach-cluster.js";
 import type { JobQueueOptions } from "../cluster-options.js";

@@ -1,4 +1,6 @@
-// Lists, submits and cancels the batch jobs of a detached run, on behalf of the client package.
+// `BatchRunJobs` lists, submits and cancels the batch jobs of a detached run, a map that continues without the
+// user's process. The client package uses it through the interface `RunJobs`, which documents the methods. Jobs are
+// found from the records in the run's folder and from the queue, so any process can create an instance.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { CandidateJob, KeptCluster, RunJob, RunJobs, RunProcess } from "@acme/client";
 import { definedOnly } from "@acme/runtime/values";
@@ -134,7 +136,7 @@ export class BatchRunJobs implements RunJobs {
 
   async cancelOutcomeJob(job: string): Promise<void> {
     for (const command of (await this.#driver()).cancel([outcomeRef(job)])) {
-      // If it stays, it fails as soon as it starts.
+      // Ignore errors: an outcome job that was not cancelled fails as soon as it starts.
       await this.#commands.run(command).catch(() => {});
     }
   }

@@ -27,6 +27,7 @@ function accountAdvice(stderr: string, system: BatchSystem): string | undefined 
     : undefined;
 }
 
+/** Wraps a driver, so that a rejected submission that names no account or project gets that advice. */
 export function withAccountAdvice(driver: BatchDriver): BatchDriver {
   return {
     ...driver,

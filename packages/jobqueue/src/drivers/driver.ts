@@ -59,7 +59,7 @@ export interface SubmitCommand extends Command {
 }
 
 /**
- * A job's state in the batch system. `endedState` covers all final states, and `outcome` gives the cause.
+ * A job's state in the batch system. `ended` covers all final states, and `outcome` gives the cause.
  * `ending` is not final, because a job that is being requeued looks like one that is completing.
  */
 export type BatchState = "pending" | "held" | "starting" | "running" | "ending" | "ended";

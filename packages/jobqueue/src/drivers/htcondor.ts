@@ -19,6 +19,7 @@ import { arrayRefs } from "./index-ranges.js";
 import { type Fields, numberOrNull, parseJson, stringOrEmpty } from "./json.js";
 import { isSkipped, shellLines } from "./script-text.js";
 
+/** Builds the driver for a site's extra command arguments. The export `htcondor`, at the end, has none. */
 function htcondorDriver({
   submitCommandExtra = [],
   cancelCommandExtra = [],
@@ -157,6 +158,7 @@ function logLines({ logDirectory }: ResolvedJob): string[] {
 const removalPolicy = ({ requeue }: ResolvedJob): string[] => [
   `MY.AcmeRequeue = ${requeue ? "True" : "False"}`,
   "Requirements = MY.AcmeRequeue || NumJobStarts == 0",
+  // `JobStatus` is 1 for idle, 4 for completed and 5 for held.
   "periodic_remove = NumJobStarts > 0 && (JobStatus == 5 || JobStatus == 1 && !MY.AcmeRequeue)",
   "leave_in_queue = JobStatus == 4 && ExitCode =!= 0 && time() < CompletionDate + 60",
 ];

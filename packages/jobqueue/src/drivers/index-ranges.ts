@@ -1,5 +1,6 @@
-// Parses and formats job array indices such as `0-3,7`, optionally with a step (`0-10:2`) or a concurrency
-// limit (`%5`).
+// Helpers for the job ids that drivers read and write. `parseRanges` and `formatRanges` convert job array indices
+// such as `0-3,7`; the parser also accepts a step (`0-10:2`) and a concurrency limit (`%5`). The other functions
+// build and group references to array elements, and find ids in a command's output.
 import { BatchOutputError } from "../errors.js";
 import type { JobRef } from "./driver.js";
 

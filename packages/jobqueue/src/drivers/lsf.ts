@@ -18,6 +18,7 @@ import { clockText, quoteDirectiveValue, scriptText } from "./script-text.js";
 /** Powers of a thousand, as dask-jobqueue counts them. */
 const units = "KMGTPEZ";
 
+/** Builds the driver for a site's memory unit. The export `lsf`, at the end, assumes kB until `lsf.conf` is read. */
 function lsfDriver(unit: string): BatchDriver {
   return {
     system: "lsf",

@@ -1,5 +1,7 @@
-// The driver for PBS and other systems with its commands. Jobs are submitted with qsub, and states come
-// from `qstat -f`, which lists ended jobs only if the server keeps a history.
+// The driver for PBS and other systems with its commands. Jobs are submitted with qsub, and states come from `qstat
+// -f`, which lists ended jobs only if the server keeps a history. `pbsDriver` builds the driver for a `PbsDialect`:
+// OpenPBS, Torque or SLURM's qsub wrapper. The export `pbs` assumes OpenPBS until `qsub --version` has been
+// checked. After the driver come the job script, the dialects, and the parsing of `qstat`.
 
 import { shellQuote } from "@acme/runtime/text";
 import { BatchOutputError } from "../errors.js";
@@ -22,7 +24,7 @@ import { clockText, quoteDirectiveValue, scriptText } from "./script-text.js";
 // names.
 const firstSetVariable = (...names: string[]): string =>
   names.reduceRight((rest, name) => `\${${name}:-${rest}}`, "0");
-const slotText = [
+const pbsSlotExpression = [
   // `12[3].server` is element 3 of job 12.
   `$(expr "${firstSetVariable("PBS_JOBID", "SLURM_ARRAY_JOB_ID", "SLURM_JOB_ID")}" : "\\([0-9]*\\)")`,
   firstSetVariable("PBS_ARRAY_INDEX", "PBS_ARRAYID", "SLURM_ARRAY_TASK_ID"),
@@ -39,7 +41,7 @@ function pbsDriver(dialect: PbsDialect): BatchDriver {
   return {
     system: "pbs",
     timeForm: { accepts: /^\d+(:\d+){0,2}$/, numberMs: 1_000, firstOfTwoMs: 60_000 },
-    slotExpression: slotText,
+    slotExpression: pbsSlotExpression,
     ...(dialect.arrayOption === null && { arraySize: 1 }),
     dialects: {
       question: { argv: ["qsub", "--version"] },
@@ -327,6 +329,7 @@ interface QstatBlock {
   readonly fields: ReadonlyMap<string, string>;
 }
 
+/** Splits the output of `qstat -f` into one block of `name = value` fields per job. */
 export function parseBlocks(stdout: string): QstatBlock[] {
   const blocks: { id: string; fields: Map<string, string> }[] = [];
   let lastFieldName = "";

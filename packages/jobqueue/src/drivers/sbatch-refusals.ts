@@ -1,5 +1,6 @@
-// Infers a site's rules from the message with which it rejects a submission, and rewrites the request to
-// comply. Each site writes its own messages, so they can be matched only by keywords.
+// Some SLURM sites forbid job arrays or certain memory options, and reveal that only by rejecting a submission.
+// `stricterRules` infers the rule from the error message, and `applyMemoryRule` rewrites a script to comply, so
+// that slurm.ts can submit again. Each site writes its own messages, so they can be matched only by keywords.
 import { isTooMany } from "../shell/transient.js";
 import { directedMib, lastMemoryOption, lastValue, withoutMemory } from "./sbatch-options.js";
 

@@ -36,7 +36,7 @@ import {
   squeueTextFormat,
 } from "./squeue.js";
 
-/** Seconds before its time limit at which a job gets `timeLimitSignal`; SLURM may be a minute early. */
+/** Seconds before its time limit at which a job gets SIGURG as a warning. SLURM may send it a minute early. */
 const signalLeadS = 20;
 /** Jobs with a shorter time limit get no warning signal, since it might arrive right after they start. */
 const minSignalLimitMs = 180_000;

@@ -1,6 +1,7 @@
-// Parses the output of `squeue`, as JSON or text, and interprets SLURM's states and reasons. Supports the
-// JSON of all releases since 21.08: numbers may be plain or `{ set, number }`, and states a string or a
-// list. All pending elements of an array share one record.
+// Parses the output of `squeue`, and interprets SLURM's states and reasons. slurm.ts chooses among three parsers:
+// `parseSqueueJson` normally, `parseSqueueFields` in releases whose JSON would list all users' jobs, and
+// `parseSqueueText` as the fallback. The JSON of all releases since 21.08 is supported: numbers may be plain or `{
+// set, number }`, and states a string or a list. All pending elements of an array share one record.
 
 import { BatchOutputError, CommandError } from "../errors.js";
 import type { BatchState, JobRef, JobStatus } from "./driver.js";

@@ -1,6 +1,6 @@
-// Removes the directives that delay a job until a time of day or the end of another job. Users mean them
-// for the start of their work: in a job that is submitted later, `--begin=18:00` would mean tomorrow, and
-// the batch system may have forgotten the job that a dependency names.
+// `withoutStartConditions` removes the directives that delay a job until a time of day or the end of another job.
+// Users mean them for the start of their work: in a job that is submitted later, `--begin=18:00` would mean
+// tomorrow, and the batch system may have forgotten the job that a dependency names.
 import type { BatchSystem } from "./driver.js";
 
 const valuePattern = `(?:"[^"]*"|'[^']*'|\\S+)`;

@@ -92,6 +92,7 @@ export interface JobOptions {
   useStdin?: boolean | undefined;
 }
 
+/** `JobOptions` after validation, with the configuration and defaults applied; see resolve-job.ts. */
 export interface ResolvedJob {
   readonly jobName: string;
   readonly cores: number;

@@ -1,5 +1,6 @@
-// Resolves the settings of a job. Options take precedence over `jobqueue.<system>` in the configuration,
-// which uses dask-jobqueue's names, and that takes precedence over the built-in defaults.
+// Resolves the settings of a job. Options take precedence over `jobqueue.<system>` in the configuration, which uses
+// dask-jobqueue's names, and that takes precedence over the built-in defaults. Start at `resolveJob`.
+// `configuredJob` reads a few settings from the configuration alone.
 
 import type { Config } from "@acme/config";
 import { unknownOption } from "@acme/runtime/text";

@@ -86,6 +86,7 @@ async function waitForEnd(
   try {
     const endSignals = [scheduler.ended, aborted, ...(hasClient ? [watch.waitForEnd()] : [])];
     const endReason = await Promise.race(endSignals);
+    // A signal is the normal end only without a client. 143 is the usual exit code after SIGTERM.
     if (endReason === "asked") return hasClient ? 143 : 0;
     if (endReason === "over") return 0;
     if (endReason !== "client gone") return endReason.error === undefined ? 0 : 1;

@@ -71,6 +71,7 @@ export class SLURMRunner {
   }
 }
 
+/** Runs this process's role: `client` for the user's code, or `runServiceRole` for the scheduler or a worker. */
 class RoleRunner {
   readonly #world: RunnerWorld;
   readonly #options: RunnerOptions;

@@ -1,5 +1,6 @@
-// Decides when a runner's scheduler may exit: after the client has finished or disappeared, and every
-// worker has connected.
+// Decides when the scheduler process of a `SLURMRunner` may exit: after the client has finished or disappeared, and
+// every worker has connected. The client process reports its progress with `sendClientStatus`, and the scheduler
+// process polls for it with `WorldWatch`. The "world" is the set of processes that `srun` has started.
 import { setTimeout as sleep } from "node:timers/promises";
 import { RpcPool, type Security } from "@acme/comm";
 import type { SchedulerServer } from "@acme/scheduler/host";
@@ -28,6 +29,7 @@ export async function sendClientStatus(
 interface WorldStatus {
   readonly clients: number;
   readonly workers: number;
+  /** The last `ClientStatus` that the client has sent, or null if there is none. */
   readonly word: unknown;
 }
 
@@ -37,6 +39,7 @@ export interface WatchOptions {
   readonly timeoutMs: number;
 }
 
+/** Call `waitForEnd` once, and `stop` afterwards to close the connection. */
 export class WorldWatch {
   readonly #scheduler: SchedulerServer;
   readonly #options: WatchOptions;

@@ -1,5 +1,6 @@
-// Saves a detached cluster's state in a file in its directory. A process attaches by renaming that file, so
-// only one process can succeed.
+// `cluster.detach()` leaves a cluster running for another process to attach to. `saveCluster` writes what that
+// process needs to a state file in the cluster's directory. `claimCluster` takes the file by renaming it, so only
+// one process can attach.
 
 import { randomUUID } from "node:crypto";
 import { readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
@@ -42,6 +43,7 @@ export interface SavedCluster {
   readonly scheduler: JobRef | null;
   /** The job that replaces the scheduler's job at its time limit. Undefined if it is not replaced. */
   readonly nextScheduler?: { readonly script: string; readonly job: ResolvedJob } | undefined;
+  /** Whether the cluster runs without TLS. */
   readonly isPlain: boolean;
   readonly job: ResolvedJob;
   readonly script: string;
@@ -62,11 +64,11 @@ const replaceInfinity = (_name: string, value: unknown): unknown =>
 
 /** Writes the state file atomically, and returns its path. */
 export function saveCluster(saved: SavedCluster): string {
-  const marker = stateFilePath(saved.contact);
-  const temporaryPath = `${marker}.${process.pid}.tmp`;
+  const stateFile = stateFilePath(saved.contact);
+  const temporaryPath = `${stateFile}.${process.pid}.tmp`;
   writeFileSync(temporaryPath, `${JSON.stringify(saved, replaceInfinity, 2)}\n`, { mode: 0o600 });
-  renameSync(temporaryPath, marker);
-  return marker;
+  renameSync(temporaryPath, stateFile);
+  return stateFile;
 }
 
 /** Returns the path of the only state file in a directory. @throws DetachError if there is not exactly one */
@@ -81,8 +83,8 @@ export function findStateFile(folder: string): string {
 }
 
 /** Reads the batch system from a state file. */
-export function readSavedSystem(marker: string): BatchSystem {
-  return (JSON.parse(readFileSync(marker, "utf8")) as SavedCluster).contact.system;
+export function readSavedSystem(stateFile: string): BatchSystem {
+  return (JSON.parse(readFileSync(stateFile, "utf8")) as SavedCluster).contact.system;
 }
 
 function namesInCluster(folder: string): string[] {
@@ -102,21 +104,23 @@ interface ClaimedCluster {
 }
 
 /** Claims a state file. @throws DetachError if another process has claimed it, or it does not exist */
-export function claimCluster(marker: string): ClaimedCluster {
-  const claimPath = `${marker}.${randomUUID()}.taken`;
+export function claimCluster(stateFile: string): ClaimedCluster {
+  const claimPath = `${stateFile}.${randomUUID()}.taken`;
   try {
-    renameSync(marker, claimPath);
+    renameSync(stateFile, claimPath);
   } catch (cause) {
     throw new DetachError(
-      `No detached cluster is left at ${marker}: it has been attached to, or closed`,
+      `No detached cluster is left at ${stateFile}: it has been attached to, or closed`,
       { cause },
     );
   }
   const saved = JSON.parse(readFileSync(claimPath, "utf8")) as SavedCluster;
-  const restore = () => renameSync(claimPath, marker);
+  const restore = () => renameSync(claimPath, stateFile);
   if (saved.format === 1) return { saved, restore, commit: () => void cleanUpSync(claimPath) };
   restore();
-  throw new DetachError(`${marker} was written by another version of acme: attach with that one`);
+  throw new DetachError(
+    `${stateFile} was written by another version of acme: attach with that one`,
+  );
 }
 
 /** @throws DetachError if the cluster cannot go on without this process */
