@@ -123,7 +123,7 @@ export const QueryClientContext = createContext<QueryClient | null>(null);
 
 export function useQueryClient(): QueryClient {
   const queryClient = useContext(QueryClientContext);
-  if (queryClient === null) throw new Error("a view was rendered outside InquirerContext");
+  if (queryClient === null) throw new Error("a view was rendered outside QueryClientContext");
   return queryClient;
 }
 
