@@ -112,6 +112,7 @@ function WorkersTable({
   first = "worker",
 }: WorkersProps & { first?: SortColumn }) {
   const [order, setOrder] = useState<SortColumn>(first);
+  const direction = sortKeys[order] === null ? "ascending" : "descending";
   const [rowLimit, setRowLimit] = useState(pageSize);
   const runningByWorker = bars?.runningByWorker();
   return (
@@ -123,7 +124,7 @@ function WorkersTable({
               <th
                 key={name}
                 class={name === "trouble" ? "text" : ""}
-                aria-sort={name === order ? "descending" : undefined}
+                aria-sort={name === order ? direction : undefined}
               >
                 <button type="button" class="plain" onClick={() => setOrder(name)}>
                   {headings[name] ?? name}
