@@ -14,11 +14,12 @@ from _acme.kernel.scored_failures import ScoredFailures
 
 #: The columns that are not arguments. No parameter can have such a name.
 FUNCTION, CALLBACKS, ORDER = "(function)", "(callbacks)", "(order of keywords)"
-#: These two do not identify a call. The first has the wrapper of scikit-learn, the backend for
-#: nested calls and the attempt, and the second the arguments that say how far a search has come.
+#: Columns that do not identify a call. ``CONTEXT`` holds scikit-learn's wrapper, the backend for
+#: nested calls and the attempt. ``BOOKKEEPING`` holds the arguments that say how far a search has
+#: come.
 CONTEXT, BOOKKEEPING = "(context)", "(bookkeeping)"
-#: The result of a call whose lack of memory scikit-learn has hidden has these two keys, for the
-#: attempt and for what the call has returned.
+#: If a call ran out of memory and scikit-learn hid the error, its result is a dict with these two
+#: keys. They hold the attempt and the call's return value.
 OUT_OF_MEMORY, VALUE = "(out of memory)", "(value)"
 
 
@@ -27,7 +28,11 @@ class Absent:
 
 
 class JoblibCall:
-    """``function`` is None if the calls have different ones. ``positional`` names columns."""
+    """The function of the map, which is called with one row of the table as keywords.
+
+    ``function`` is None if the calls have different functions, so that each row names its own.
+    ``positional`` lists the columns that are passed as positional arguments.
+    """
 
     def __init__(
         self, name: str, function: Callable[..., Any] | None, positional: Sequence[str]

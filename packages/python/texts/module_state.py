@@ -47,7 +47,7 @@ def assign(module: str, steps: Sequence[Step], value: Any) -> None:
 
 
 def refill(module: str, steps: Sequence[Step], value: Any) -> None:
-    """Changes a container in place, since other objects of the import may hold it too."""
+    """Like ``assign``, but changes a container in place, since other objects may hold it too."""
     old, kind = _at(module, steps), type(value)
     is_array = kind is getattr(sys.modules.get("numpy"), "ndarray", None)
     if type(old) is not kind or old is value:
@@ -73,7 +73,9 @@ def remove(module: str, steps: Sequence[Step], _: None) -> None:
 
 
 def link(module: str, steps: Sequence[Step], value: Any) -> None:
-    """Gives a module the call's copy of its object, unless only a call would make its holder."""
+    """Like ``assign``, but does nothing if the place does not exist yet. It gives a module the
+    call's copy of an object, whose holder may be created only while a call runs.
+    """
     try:
         _at(module, steps)
     except (LookupError, AttributeError, TypeError):
@@ -82,6 +84,7 @@ def link(module: str, steps: Sequence[Step], value: Any) -> None:
 
 
 def _at(module: str, steps: Sequence[Step]) -> Any:
+    """Imports a module, and returns the value to which the steps lead."""
     value: Any = importlib.import_module(module)
     for kind, key in steps:
         if kind == ATTRIBUTE:

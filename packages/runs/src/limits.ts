@@ -118,6 +118,7 @@ export const resultLimits = Object.freeze({
   columnsShown: 40,
 });
 
+/** Limits for detecting which of the files that calls depend on have changed. */
 export const rerunLimits = Object.freeze({
   /** The most bytes that the client hashes itself, per file and in total. Workers hash the rest. */
   hashedFileBytes: 64 * MiB,
@@ -161,6 +162,7 @@ export const rerunLimits = Object.freeze({
   warnings: 50,
 });
 
+/** Limits and intervals for a run's records and its ownership. */
 export const recordLimits = Object.freeze({
   /** How long journal lines are buffered before they are written. */
   manifestBatchMs: 100,

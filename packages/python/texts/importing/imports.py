@@ -4,6 +4,9 @@ Importing can take minutes, need a GPU or write files, so it is left to the work
 the interpreter's own finders and follows simple changes to ``sys.path``. Any import that the search
 misses is recorded when a call runs. This code also runs in the user's Jupyter kernel, so it must
 not change ``sys.path`` or ``sys.modules``.
+
+Start at ``Search.follow``. The helpers below that class read import statements, and evaluate the
+expressions that a script adds to ``sys.path``.
 """
 
 from __future__ import annotations
@@ -189,6 +192,7 @@ def _followed_nodes(text: str | bytes, path: str) -> list[ast.AST]:
 
 
 def _is_followed(node: ast.AST) -> bool:
+    """Whether a node may import a module, change ``sys.path``, or assign a folder's name."""
     if isinstance(node, ast.Call):
         return _called(node) in (*IMPORT_FUNCTIONS, *LIST_METHODS)
     if isinstance(node, (ast.Assign, ast.AugAssign)):
@@ -242,6 +246,7 @@ def _follow_paths(node: ast.AST, scope: dict[str, Any], path: list[str]) -> None
 
 
 def _is_plain(expression: ast.expr) -> bool:
+    """Whether an expression has only the syntax and attributes allowed in a path expression."""
     return all(
         one.attr in PATH_ATTRIBUTES if isinstance(one, ast.Attribute) else type(one) in PATH_NODES
         for one in ast.walk(expression)

@@ -120,9 +120,10 @@ class StoredModules:
 
 
 def around_import(name: str, begin: Callable[[], Callable[[], None]]) -> None:
-    """For a listener: calls ``begin``, and its result once the module has been executed.
+    """Calls ``begin`` now, and the function that it returns once the module has been executed.
 
-    Does nothing for a module that is executed without an import.
+    For use in ``StoredModules.listeners``. Does nothing for a module that is executed without an
+    import.
     """
     spec: Any = versions.members_of(sys.modules.get(name)).get("__spec__")
     if type(spec) in (ModuleSpec, _NotifyingSpec) and getattr(spec, "_initializing", False):
@@ -150,6 +151,8 @@ def _compiled(text: str, path: str) -> types.CodeType:
 
 
 def _last_name(path: str) -> str:
+    """Returns the last part of a file's module name: ``b`` for ``a/b.py`` or ``a/b/__init__.py``.
+    """
     folder, file = os.path.split(path)
     return os.path.basename(folder) if file == "__init__.py" else os.path.splitext(file)[0]
 

@@ -3,6 +3,9 @@
 Folders that the kernel has added are sent. Those of its interpreter only mark positions, because a
 worker may run another interpreter. For example, the kernel's ``[group, stdlib, env, extra]`` turns
 a worker's ``[stdlib, other_env]`` into ``[group, stdlib, other_env, extra]``.
+
+The kernel (the user's Python process) calls ``describe``, and the worker's process passes the
+result to ``apply``.
 """
 
 from __future__ import annotations
@@ -28,6 +31,7 @@ Entry = Sequence[str]
 #: How much of a .pth file is read.
 STARTUP_FILE_BYTES = 65_536
 
+#: The kinds of folders that are added to a worker's path. The others only mark positions.
 _SENT = ("added", "site")
 #: The folders whose .pth files this process has run, in that order.
 sites: list[str] = []

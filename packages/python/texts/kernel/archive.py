@@ -7,6 +7,8 @@ The archive is one graph of objects in three layers, each of which may refer to 
     values    the arguments of one call                     read anew for each call
 
 Reading them also fills ``__main__``. ``docs/reference/serve.md`` describes the format.
+
+Start at ``Archive``. It reads bytes through ``Entries``, and unpickles them with ``_Layer``.
 """
 
 from __future__ import annotations
@@ -46,11 +48,12 @@ class Entries:
         with self._open_archive() as file:
             self._archive = zipfile.ZipFile(file)
         self.names = set(self._archive.namelist())
-        #: What the current call has brought along, if it was submitted to a growing map.
+        #: The current call's own archive entries, if it was submitted to a growing map.
         self._carried: Mapping[str, Any] = {}
         #: The entries read by the previous call and by the current call.
         self._last: dict[str, bytes] = {}
         self._used: dict[str, bytes] = {}
+        #: The memory-mapped files that were opened for the current call.
         self.maps: list[weakref.ref[mmap.mmap]] = []
 
     def __contains__(self, name: str) -> bool:
@@ -124,6 +127,8 @@ class _Layer(pickle.Unpickler):
 
 
 class Archive:
+    """Call ``initialize`` once in each process, and then ``load`` for each call."""
+
     def __init__(self, spec: dict[str, Any]) -> None:
         self.entries = Entries(spec)
         #: False for archives of version 0.3.0, which pickled function and arguments separately.
@@ -191,6 +196,9 @@ class Archive:
         }
 
     def _value(self, reference: str, layers: Sequence[_Layer]) -> Any:
+        """Returns the argument for a reference: ``#`` and an entry's name, ``=`` and a literal, or
+        else a NumPy scalar as its dtype and its bytes in hexadecimal.
+        """
         kind, text = reference[0], reference[1:]
         if kind == "#":
             return _Layer(self.entries, text, layers).value

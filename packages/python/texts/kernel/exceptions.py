@@ -1,4 +1,6 @@
-"""Sends a call's exception to the kernel, where a ``Parallel`` or a future must raise it."""
+"""Sends a call's exception to the kernel (the user's Python process), where a ``Parallel`` or a
+future must raise it. Code that may raise runs inside ``with sending():``.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +20,7 @@ TRACEBACK_CHARS = 50_000
 
 @contextlib.contextmanager
 def sending() -> Iterator[None]:
+    """Attaches a pickle to any exception that leaves the block, for ``serve.py`` to send."""
     try:
         yield
     except BaseException as error:
@@ -27,7 +30,7 @@ def sending() -> Iterator[None]:
 
 
 def _attach_pickle(error: BaseException) -> None:
-    """Lets ``serve.py`` send the exception and its traceback."""
+    """Stores the pickled exception and its traceback text in the attribute ``__acme_pickle__``."""
     text = ""
     # A long chain of causes can exceed the recursion limit.
     with contextlib.suppress(Exception):
@@ -43,8 +46,10 @@ def _attach_pickle(error: BaseException) -> None:
 
 @contextlib.contextmanager
 def _without_origin(error: BaseException) -> Iterator[None]:
-    """Once Dask is imported, an exception is pickled with its frames and causes. Those may be too
-    deep or hold a lock, and the text of the traceback has them anyway.
+    """Detaches the exception's traceback and causes while it is pickled.
+
+    Once Dask is imported, they would be pickled too. They may be too deep or hold a lock, and the
+    text of the traceback has them anyway.
     """
     names = ("__traceback__", "__context__", "__cause__", "__suppress_context__")
     saved = {name: getattr(error, name) for name in names}

@@ -39,7 +39,7 @@ _NOT_FOUND = re.compile(
     r"|unknown|undefined|unresolved|undeclared|no such",
     re.IGNORECASE,
 )
-#: What a message says is missing, if that is no variable.
+#: Words which show that the missing thing is not a variable.
 _OTHER_THINGS = re.compile(r"(?i)\b(column|axis|index|key|file|argument|option|method)s?\b")
 
 
@@ -75,7 +75,9 @@ def names_involved(error: BaseException, missing: Iterable[str]) -> list[str]:
 
 
 def library_that_lacks_something(error: BaseException) -> str | None:
-    """The library whose own kind of error says that it does not know a name, such as a table's."""
+    """Returns the name of the library that defines this error's class, if the message says that
+    something, such as a table, was not found. Otherwise returns None.
+    """
     module = sys.modules.get(type(error).__module__)
     is_of_library = "-packages/" in str(getattr(module, "__file__", ""))
     line = _headline(error)
@@ -108,7 +110,9 @@ def _headline(error: BaseException) -> str:
 
 
 def _subjects(error: BaseException) -> list[str]:
-    """The names that a message is about: those in quotes, or else all words of a library's."""
+    """Returns the names that a message is about: those in quotes, or else all its words if it says
+    that something was not found.
+    """
     line = _headline(error)
     if isinstance(error, KeyError) and len(error.args) == 1 and " " in str(error.args[0]):
         line = str(error.args[0]).partition("\n")[0]
@@ -134,7 +138,7 @@ def _values(frame: types.FrameType) -> list[Any]:
 
 
 def _provided(frame: types.FrameType) -> Iterator[str]:
-    """The names that a text finds without the kernel: local variables, keys and columns."""
+    """Yields the names that a query or formula can find in a frame: locals, keys and columns."""
     yield from frame.f_locals
     for value in _values(frame):
         is_table = type(value).__name__ == "DataFrame"

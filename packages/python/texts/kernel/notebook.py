@@ -23,7 +23,7 @@ from _acme.observing.openers import after_import, remove_callbacks
 from _acme.randomness import generators
 from _acme.randomness.streams import Streams
 
-#: Among the references of a call of a growing map, the entries of its archive.
+#: A call of a growing map brings its own archive entries, under this key of its references.
 CARRIED = "(carried)"
 
 
@@ -74,7 +74,9 @@ class Function:
         remove_callbacks(self)
 
     def begin_call(self, references: dict[str, Any], repeat: int) -> None:
-        """Leaves in ``references`` what identifies the call."""
+        """Takes the call's own archive entries out of ``references``, and adds the number of
+        earlier calls with equal arguments. ``references`` then identifies the call.
+        """
         self._carried = references.pop(CARRIED, {})
         references[generators.REPEAT] = str(self._carried.get("repeat", repeat))
 

@@ -20,7 +20,9 @@ class SetUpError(RuntimeError):
 
 
 def repeat(label: str, imports: Sequence[str], step: Callable[[], object], may_fail: bool) -> None:
-    """``imports`` are the modules that the program had imported before the statement."""
+    """Runs one set-up statement, ``step``, after importing the modules that the program had
+    imported before it. ``label`` names the statement in the error message.
+    """
     for name in imports:
         importlib.import_module(name)
     try:

@@ -60,7 +60,9 @@ class Caches:
             frame = frame.f_back
 
     def note_unplaced(self, find_paths: Callable[[], list[str]]) -> None:
-        """Adds files that compiled code has opened to each cache of the user's that had a miss."""
+        """Adds files that compiled code has opened, whose reader is unknown, to each of the user's
+        caches that has had a miss.
+        """
         misses = {cache: cache.cache_info().misses for cache in list(self._misses)}
         missed = [cache for cache, count in misses.items() if count != self._misses[cache]]
         if missed and (paths := find_paths()):

@@ -20,7 +20,7 @@ from typing import Any
 from _acme.importing.places import OWN_FOLDER, Places
 from _acme.observing import context_reads, openers
 
-#: The head of these events.
+#: The head (the first string of a record, which gives its kind) of the events about code use.
 USE = "use"
 #: The functions through which libraries learn about code. Those of ``inspect`` that take
 #: signatures all end in ``_signature_from_function``.
@@ -43,6 +43,10 @@ Note = Callable[[str, str, str], None]
 
 
 class CodeUses:
+    """The recorder of one process. ``install`` it once, call ``begin_map`` for each map and
+    ``add_module`` for each user module that is loaded, and ``poll`` before each report.
+    """
+
     def __init__(self, note: Note, is_child: Callable[[], bool]) -> None:
         self._note_event = note
         self._is_child = is_child
@@ -82,7 +86,10 @@ class CodeUses:
             context_reads.note_code(code)
 
     def _note_unwatched(self, paths: Iterable[str]) -> None:
-        """Pools kill their processes, so one that must be polled cannot report what has run."""
+        """Without ``_Monitor``, records that any function of these modules may have run.
+
+        Pools kill their processes, so a child that must be polled could not report what has run.
+        """
         if not isinstance(self._starts, _Monitor):
             for path in list(paths):
                 self._note(path, "ran", "*")
@@ -176,7 +183,7 @@ def _is_for_acme() -> bool:
 
 
 class _Monitor:
-    """From Python 3.12, the first start of a function is an event, which then turns itself off."""
+    """Detects the first start of each function with ``sys.monitoring``, from Python 3.12 on."""
 
     def __init__(self, monitoring: Any, tool: int) -> None:
         self._monitoring, self._tool = monitoring, tool

@@ -1,4 +1,8 @@
-"""Records whether the user's code reads the command line, or may depend on the time zone."""
+"""Records whether the user's code reads the command line, or may depend on the time zone.
+
+If so, a change of either puts stored results in doubt. ``watch`` detects reads of ``sys.argv``.
+``note_code`` searches code for the names of functions that use local time.
+"""
 
 from __future__ import annotations
 
@@ -43,6 +47,7 @@ def watch(places: Places, note: Note) -> None:
         def read(self: list[str], *args: Any) -> Any:
             is_script = name == "__getitem__" and args == (0,)
             if not is_script and _is_for_user(places, sys._getframe().f_back):
+                # "V" is the record for a variable that was read; see ``observe.c``.
                 note("V", COMMAND_LINE, "")
             return getattr(list, name)(self, *args)
 
@@ -68,7 +73,10 @@ def _is_for_user(places: Places, frame: types.FrameType | None) -> bool:
 
 
 def note_code(code: types.CodeType, with_inner: bool = True) -> None:
-    """Goes by the names in the code, since the compiled ``datetime`` cannot be hooked."""
+    """Records a dependency on the time zone if the code names a function that uses local time.
+
+    Only names can show this, since the compiled ``datetime`` cannot be hooked.
+    """
     if _note is None:
         return
     for one in _codes_in(code) if with_inner else [code]:

@@ -35,6 +35,7 @@ READERS = {
 SETTINGS_LIBRARIES = {"configargparse", "decouple", "environ", "environs", "omegaconf", "starlette"}
 #: How deep the fields of nested settings are listed.
 NESTING_MAX = 4
+#: The methods of a mapping that set or delete variables, and those that copy all of them.
 WRITERS = {"pop", "popitem", "clear", "setdefault", "update", "__ior__"}
 COPIERS = {"__iter__", "copy", "__or__", "__ror__"}
 #: Before Python 3.12, these have frames of their own.
@@ -57,6 +58,11 @@ def assign(variables: dict[str, str]) -> None:
 
 
 class VariableReads:
+    """Passes a "V" record to ``note`` for each variable that the user's code reads, unless this
+    process has changed it. ``install`` it once, and call ``begin_map`` and ``end_call`` as maps
+    begin and calls end.
+    """
+
     def __init__(self, places: Places, note: Callable[[str, str, str], None]) -> None:
         self._places = places
         self._note = note
@@ -146,7 +152,7 @@ class VariableReads:
 
 
 def unobserved() -> dict[str, str]:
-    """Copies the variables without the hooks, which would search the stack for each name."""
+    """Like ``unnoted``, for all variables. The hooks would search the stack for each name."""
     return {os.fsdecode(name): os.fsdecode(value) for name, value in _data.items()}
 
 
@@ -160,6 +166,7 @@ def _callers(frame: types.FrameType | None) -> Iterator[tuple[str, types.FrameTy
 
 
 def _is_of_settings(frame: types.FrameType | None) -> bool:
+    """Whether the lookup comes from one of ``SETTINGS_LIBRARIES``."""
     return next((package in SETTINGS_LIBRARIES for package, _ in _callers(frame)), False)
 
 

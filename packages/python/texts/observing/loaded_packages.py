@@ -1,4 +1,9 @@
-"""Records the packages and compiled modules that a process has imported."""
+"""Records the packages and compiled modules that a process has imported.
+
+Results depend on this software. ``LoadedPackages.scan`` runs after each call, and returns an "I"
+record for each new installed package and a "C" record for each compiled module of the user's (see
+``observe.c``). It also notes versions that differ from those in the user's kernel.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 The preloaded library sees the same system calls, but not what they are for. A glob depends only on
 the names that match, and ``os.path.exists`` calls ``stat`` just as ``os.path.getsize`` does.
+
+``Lookups`` has the hooks. They write these records (see ``observe.c``): "S" for a size, "Y" for an
+age, "Q" for a listing, "P" for a glob pattern, and "N" for a module file that was not found.
 """
 
 from __future__ import annotations
@@ -88,7 +91,9 @@ class Lookups:
         return False
 
     def note_import(self, name: str, folders: Sequence[str]) -> None:
-        """Notes where a new module of the user's would answer an import in the user's code."""
+        """For an import in the user's code, records the missing files that it would load if they
+        existed.
+        """
         frame: types.FrameType | None = sys._getframe()
         while frame is not None and _module_of(frame).partition(".")[0] in IMPORTING_MODULES:
             frame = frame.f_back
@@ -154,7 +159,9 @@ class Lookups:
 
 
 class _Stat(Opener):
-    """Has a call of its own, since every test of a path would pay for a second frame."""
+    """Wraps ``os.stat`` and ``os.lstat``. It overrides ``__call__`` to save a stack frame, which
+    every test of a path would pay for.
+    """
 
     def __call__(self, /, *args: Any, **keywords: Any) -> Any:
         try:

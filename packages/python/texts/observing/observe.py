@@ -1,6 +1,10 @@
-"""Collects the files and modules that a function's process and its process pools use.
+"""Collects the files and modules that a function's process and its process pools use, so that a
+later change to them can outdate the results.
 
-``reports.py`` passes these events on to the worker after each call.
+``Observer.install`` sets the hooks of the other modules in this folder. They all report to
+``Observer.note``, and ``reports.py`` passes the events on to the worker after each call. An event's
+head gives its kind: capital letters such as "R" (read) and "W" (written) are listed in
+``observe.c``.
 """
 
 from __future__ import annotations
@@ -96,6 +100,7 @@ class Observer:
         return result
 
     def _reading(self, path: str, access: str, opens: Callable[[], Any]) -> Any:
+        """Calls ``opens``, and records the read with the file's version, as the library would."""
         # Stat before opening, so that a file replaced in between outdates the result.
         self._refresh(path)
         version = records.version_of(path)
@@ -134,6 +139,7 @@ class Observer:
             return ""
 
     def note(self, head: str, path: str = "", second: str = "") -> None:
+        """Records an event, unless it repeats one since the last report."""
         event = (head, path, second)
         # The seed tells calls apart, also those of two maps with the same number.
         if self.is_child and (seed := environment.unnoted("ACME_SEED")) != self._seed:

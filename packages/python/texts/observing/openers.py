@@ -3,6 +3,10 @@
 An audit hook would need no list, but Python also calls it for every ``id()``, which doubles the
 time of ``copy.deepcopy``. Compiled libraries have to be wrapped either way. ``observe.py`` makes
 the records.
+
+Start at ``install``, which wraps the functions in the table ``RULES``. The helpers above that table
+find the path and the kind of access in a call's arguments. Other modules also use ``after_import``,
+``Opener`` and ``hide_wrappers`` for hooks of their own.
 """
 
 from __future__ import annotations
@@ -157,6 +161,8 @@ def remove_callbacks(owner: object) -> None:
 
 
 class _LibraryFinder:
+    """The import hook that runs the callbacks of ``after_import``."""
+
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
         if name not in _callbacks:
             return None

@@ -3,6 +3,8 @@
 This covers multiprocessing with every start method, concurrent.futures and joblib. A fork server
 and pools that outlive a call keep their initial environment. Restarting them could cost seconds per
 call, so their processes reread the variables whenever they receive a task.
+
+Start at ``share``, which the function's process calls once. A spawned child runs ``adopt``.
 """
 
 from __future__ import annotations

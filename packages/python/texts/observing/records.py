@@ -1,6 +1,9 @@
 """The format of records, and the files to which several processes append them.
 
-A record is three strings that each end in NUL. The header of ``observe.c`` describes the kinds.
+A record describes one thing that a call did, such as reading a file. It is three strings that each
+end in NUL: a head that gives its kind, a path, and a second string. The header of ``observe.c``
+describes the kinds. ``joined`` and ``parsed`` convert records to and from text, and
+``AppendedFile`` reads the new records of a file.
 """
 
 from __future__ import annotations
@@ -107,6 +110,7 @@ class AppendedFile:
 
 
 def _whole_records(data: bytes) -> bytes:
+    """Drops a partial record from the end. A whole record has three NULs."""
     end = len(data)
     for _ in range(data.count(0) % 3 + 1):
         end = data.rfind(0, 0, end)

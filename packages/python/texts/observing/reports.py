@@ -22,7 +22,7 @@ from _acme.observing.records import Record
 
 
 class Reports:
-    """Builds a report from the events of the import and of each call."""
+    """Builds the reports of one map. Call ``begin`` before each call, and ``take`` after it."""
 
     def __init__(
         self, observer: Observer, stored: Any, in_kernel: Mapping[str, str], library: native.Library
@@ -61,6 +61,7 @@ class Reports:
             self._observer.caches.note_unplaced(lambda: self._unplaced_reads(text, events))
         if (text or events) and (uses := self._new_uses(text, events)):
             report["uses"] = uses
+        # Only events whose head is a capital letter are records for the worker.
         own = events and records.joined(one for one in events if one[0][0].isupper())
         if text or own or self._is_first:
             times = {"startMs": _ms(self._start_ns), "endMs": _ms(time.time_ns())}
@@ -99,6 +100,7 @@ class Reports:
     def _unplaced_reads(self, text: str, events: list[Record]) -> list[str]:
         """Returns the files that the library has seen being read, but Python's wrappers not."""
         is_library = self._observer.places.is_plainly_library
+        # Read, opened for update, not found, and read from another run; see `observe.c`.
         kinds = ("R", "U", "N", "O")
         read = (path for head, path, _ in records.parsed(text) if head[:1] in kinds)
         paths = dict.fromkeys(Places.absolute(one) for one in read if not is_library(one))
@@ -112,7 +114,10 @@ class Reports:
             return b""
 
     def _bytes_written(self) -> dict[str, int]:
-        """Counts all bytes that the process wrote, including printed output. Needs Linux."""
+        """Counts all bytes that the process wrote, including printed output. Needs Linux.
+
+        If they equal the printed bytes, the worker knows that the call wrote no file.
+        """
         if resource.getrusage(resource.RUSAGE_CHILDREN) != self._children_before or _has_children():
             return {}
         try:

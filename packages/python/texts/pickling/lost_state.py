@@ -2,6 +2,8 @@
 
 RDKit leaves out the names and properties of a molecule, and NumPy and pandas the attributes that a
 subclass adds. A call would see defaults in their place, and return other values than a loop.
+
+The pickler uses ``attributes`` for arrays and data frames, and ``reduce_molecule`` for molecules.
 """
 
 from __future__ import annotations

@@ -10,6 +10,9 @@ cloudpickle, and differs from it where a call could tell:
 - Molecules keep their properties, and subclasses of arrays and data frames their attributes.
 
 Reading such a pickle needs only cloudpickle.
+
+Start at ``dumps`` and ``Pickler.reducer_override``. A definition is pickled as an empty object and
+a list of "steps": ``Call`` objects that fill it in while it is unpickled.
 """
 
 from __future__ import annotations
@@ -75,6 +78,7 @@ def helper(name: str) -> Call:
 
 def with_steps(function: Any, args: tuple[Any, ...], steps: list[Any]) -> Any:
     """Returns a reduce tuple whose steps run after the object exists, and so can refer to it."""
+    # The steps are the object's state. Unpickling them does the work, so the setter is a no-op.
     return function, args, steps, None, None, operator.is_
 
 
@@ -105,6 +109,8 @@ class Pickler(cloudpickle.Pickler):
         return cloudpickle._get_or_create_tracker_id(kind)
 
     def last_steps(self, definition: Any) -> list[Call]:
+        """Returns further steps to run after a definition is rebuilt. For subclasses to override.
+        """
         return []
 
     def reducer_override(self, value: Any) -> Any:

@@ -4,6 +4,9 @@
 call draws from one without seeding it, a digest of its state before the call is reported. The map
 compares the digests of all calls: equal ones mean equal numbers. No generator's stream is changed,
 and no seeding function is wrapped, because Numba recognizes those by identity.
+
+The file has three parts: a ``Watch`` class for each kind of generator, then ``Draws``, and then the
+functions that search the user's modules for generators.
 """
 
 from __future__ import annotations
@@ -31,7 +34,8 @@ DEPTH_MAX = 4
 SEARCHED_MAX = 20_000
 #: Two reports show a repeat within one process.
 REPORTS_MAX = 2
-#: Where only a replay can tell, a generator that has drawn more is taken to have been seeded.
+#: ``has_continued`` replays up to this many blocks of ``BLOCK_NUMBERS`` numbers. A generator that
+#: has drawn more is assumed to have been seeded.
 REPLAYED_BLOCKS = 64
 BLOCK_NUMBERS = 65_536
 
@@ -191,7 +195,12 @@ def begin_watch(generator: Any) -> Watch | None:
 
 
 class Draws:
-    """``find`` yields generators of modules by name. ``names`` are those in the user's code."""
+    """Watches generators during the calls of one map. Run each call inside ``watching``, and then
+    ``take`` its digests.
+
+    ``find`` yields the generators in modules, with their names. ``names`` are the names that occur
+    in the user's code.
+    """
 
     def __init__(
         self, find: Callable[[], Iterator[tuple[str, Any]]], names: Container[str]
@@ -252,6 +261,7 @@ _installed: set[str] = set()
 
 
 def module_variables(own_module: str) -> Iterator[tuple[str, Any]]:
+    """Yields the qualified name and value of each variable in the user's modules."""
     names = [one for one in list(sys.modules) if one not in _installed or one == own_module]
     for module_name in names:
         module = sys.modules.get(module_name)

@@ -2,6 +2,8 @@
 
 The kernel and workers share this. A generator is always changed in place, because other objects
 and bound methods such as ``rng.normal`` refer to it.
+
+To "split" a generator is to give each call its own stream from it, which ``start_stream`` does.
 """
 
 from __future__ import annotations
@@ -25,6 +27,7 @@ _NAMES = {name for names in MODULES.values() for name in names}
 
 
 def loaded(module: str, name: str) -> Any:
+    """Returns a module's variable, or None if the module is not loaded. Imports nothing."""
     return getattr(sys.modules.get(module), "__dict__", {}).get(name)
 
 
@@ -39,7 +42,9 @@ def kind_of(value: Any) -> str | None:
 
 
 def can_split(value: Any) -> bool:
-    """A seed sequence is a seed, with which calls may want to draw the same numbers."""
+    """Whether calls can get their own streams from a value. A ``SeedSequence`` is excluded: it is a
+    seed, with which calls may want to draw the same numbers.
+    """
     return kind_of(value) not in (None, "numpy.random.SeedSequence")
 
 
@@ -72,6 +77,7 @@ def digest(value: Any) -> str:
 
 
 def advance(generator: Any) -> None:
+    """Draws one number, so that the streams of the next map differ."""
     if kind_of(generator) == "torch.Generator":
         sys.modules["torch"].rand(1, generator=generator, device=generator.device)
     else:

@@ -38,7 +38,9 @@ class Parent(NamedTuple):
 
 
 class Streams:
-    """``spec`` is that of the request ``load``."""
+    """The generators of one map. Load the function inside ``importing``, which finds them, and run
+    each call inside ``calling``, which seeds them. ``spec`` is the worker's ``load`` request.
+    """
 
     def __init__(self, module: str, spec: dict[str, Any]) -> None:
         pickled = spec.get("pickled")
@@ -120,6 +122,9 @@ class Streams:
         return end
 
     def _adopt(self, seeded: list[Any]) -> None:
+        """Registers the generators that get streams: those in the user's modules, and the global
+        ones in ``seeded``.
+        """
         found = {id(one): ("", one) for one in seeded}
         for name, value in self._variables():
             if generators.can_split(value) and id(value) not in self._parents:
@@ -171,7 +176,9 @@ class _Clones:
             self._copiers[type(parent.generator)] = self._copy
 
     def end(self) -> list[Parent]:
-        """Returns the generators that were used both ways. A loop would have cloned others."""
+        """Ends a call. Returns the generators that it has both cloned and drawn from, since in a
+        loop the later calls would have cloned another state.
+        """
         advanced = [one for one in self._cloned.values() if not self._is_unused(one.generator)]
         for parent, _ in self._started.values():
             self._copiers.pop(type(parent.generator), None)
@@ -202,7 +209,9 @@ def _global_generators() -> list[Any]:
 
 
 def _is_seeded(generator: Any) -> bool:
-    """For a generator that could not be watched, since its library was imported meanwhile."""
+    """Guesses whether a global generator was seeded. It could not be watched, because its library
+    was loaded by the same import.
+    """
     if generator is generators.loaded("torch", "default_generator"):
         # PyTorch's own seed has 53 or 64 random bits.
         return bool(generator.initial_seed() < 2**32)

@@ -36,6 +36,10 @@ class UnrepeatableError(BaseException):
 
 
 class Repeats:
+    """Compares the libraries' state around repeated code. A "holder" is a namespace, container or
+    array whose contents are compared.
+    """
+
     def __init__(self) -> None:
         #: Whether a repetition has changed a library.
         self.has_failed = False
@@ -44,7 +48,9 @@ class Repeats:
         self._holders: list[Any] = []
 
     def begin(self, name: str, installed: set[str]) -> Callable[[], None]:
-        """Call it before the code with this name runs again, and its result afterwards."""
+        """Records the state before the module or set-up with this name runs again. Call the
+        returned function afterwards: it raises ``UnrepeatableError`` if the state has changed.
+        """
         is_covered = name in self._checked or self._is_checking
         self._checked.add(name)
         if is_covered:

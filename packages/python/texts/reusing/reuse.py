@@ -50,7 +50,11 @@ class _Marker:
 
 
 class Reuse:
-    """Create it before the first map changes ``sys.path``."""
+    """Lives as long as its process. Create it before the first map changes ``sys.path``.
+
+    Call ``note_load`` once a function is loaded, ``note_imports`` after each request, ``unload``
+    after a map, and ``reset`` before the next one.
+    """
 
     def __init__(self, spec: dict[str, Any], finder: modules.StoredModules, observer: Any) -> None:
         self._finder, self._places = finder, observer.places
@@ -150,6 +154,7 @@ class Reuse:
         return None
 
     def _persistent_change(self, imported: dict[str, str | None]) -> str | None:
+        """Describes a change by the last map that cannot be undone, if there is one."""
         # The next function may be an edit of the last one, which no longer makes this setting.
         if library := self._settings.close():
             return f"a call has changed a setting of {library}"
@@ -161,7 +166,11 @@ class Reuse:
         return self._leftovers.unfinished_work() if self.is_strict else None
 
     def _mark_modules(self) -> dict[str, weakref.ref[_Marker]]:
-        """A marker lives as long as any function of its module, such as a patch of a library."""
+        """Puts a marker in each of the user's modules, and returns weak references to them.
+
+        A marker that survives the unloading shows that a function of its module is still held, for
+        example as a patch of a library.
+        """
         markers = {}
         for name, module in self._new_modules().items():
             if isinstance(module, types.ModuleType) and not _is_compiled(module):

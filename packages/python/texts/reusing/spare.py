@@ -1,4 +1,8 @@
-"""Warms up a spare process for a future map by importing installed packages."""
+"""Warms up a spare process for a future map by importing installed packages.
+
+Large packages are slow to import, so ``Spare`` imports them before the function is known. When a
+map arrives, ``Spare.suits`` checks that nothing which those imports used has changed since.
+"""
 
 from __future__ import annotations
 

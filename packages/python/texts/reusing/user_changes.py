@@ -30,6 +30,8 @@ _HOOK_FILES = (
 
 
 class UserChanges:
+    """Records changes to variables, filters and handlers from its creation on, for ``undo``."""
+
     def __init__(self) -> None:
         #: The variables that every map starts with.
         self._environment = dict(os.environ)
@@ -72,7 +74,9 @@ class UserChanges:
 
 
 class SettingsWatch:
-    """Create it once the function is loaded, so that it starts from the kernel's settings."""
+    """Detects that calls have changed a library's settings. Create it once the function is loaded,
+    so that it starts from the kernel's settings.
+    """
 
     def __init__(self) -> None:
         self._before: dict[str, settings.Values] = {}
@@ -120,6 +124,7 @@ def settings_of(name: str) -> settings.Values:
 
 
 def call_after(owner: Any, name: str, note: Callable[..., None]) -> None:
+    """Replaces the function ``owner.name`` with one that also calls ``note`` with its arguments."""
     original = getattr(owner, name)
 
     @functools.wraps(original)

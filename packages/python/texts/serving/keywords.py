@@ -8,6 +8,8 @@ function's signature decides. For ``{"rate": 0.1, "seed": 3}``:
 
 An input that only a decorator of the function has as a parameter is always passed by name.
 Dask's workers evaluate this file on its own, so it imports only the standard library.
+
+Start at ``by_name``. ``layers_of``, near the end, finds the function behind its decorators.
 """
 
 from __future__ import annotations

@@ -25,6 +25,8 @@ BUFFER_BYTES = 2**16
 
 
 class Printing:
+    """Hooks stdout and stderr when it is created. Call ``end_call`` after each call, to flush."""
+
     def __init__(self) -> None:
         self._streams: list[Any] = [one for one in (sys.stdout, sys.stderr) if _is_unbuffered(one)]
         self._bytes_left = UNBUFFERED_BYTES

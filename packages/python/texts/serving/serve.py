@@ -6,6 +6,9 @@ It needs only the standard library. ``call-process.ts`` sends these requests:
     load             the function, once for each map
     unload, reset    after a map and before the next, if the process is kept
     call             a batch of calls, each of which is answered separately
+
+``serve`` is the main loop. ``Calls`` carries out the requests, ``Answers`` sends their outcomes,
+and ``Usage`` measures CPU time and memory.
 """
 
 from __future__ import annotations
@@ -42,11 +45,14 @@ from _acme.serving.printing import Printing
 from _acme.serving.warned import Warned
 from _acme.storing import fields, frames, held
 
+#: How many chained causes of an exception are described.
 CAUSES_MAX = 5
+#: ``_awaiting_signal`` waits for this share of a call's duration, but at most this long.
 SIGNAL_WAIT_SHARE = 0.05
 SIGNAL_WAIT_SECONDS = 0.5
 #: The modules that a notebook function needs besides its own packages.
 NOTEBOOK_PROGRAMS = ("_acme.kernel.notebook", "_acme.storing.pickled", "zipfile")
+#: Frames whose file names start with one of these are left out of tracebacks.
 OWN_FILES = (OWN_FOLDER, "<_acme_", "<frozen importlib", importlib.__file__)
 
 
@@ -145,6 +151,10 @@ class Answers:
 
 
 class Calls:
+    """The state of the process and its loaded function. ``serve`` calls the method that has the
+    name of a request, or ``batch`` for the request ``call``.
+    """
+
     def __init__(self, ending: Ending, answers: int) -> None:
         self._answers = answers
         self.reports: Any = None
@@ -315,6 +325,7 @@ class Calls:
         return self._stored(value, self._form)
 
     def _key(self, head: dict[str, Any], pickles: list[Sequence[bytes]], values: list[Any]) -> str:
+        """Returns a digest of a call's arguments, from which its random streams are seeded."""
         if self.notebook is not None:
             return generators.call_key(values[0])
         digests = [hashlib.sha256(b"".join(one)).hexdigest() for one in pickles]
@@ -335,6 +346,7 @@ def _awaiting_signal(ending: Any) -> Iterator[None]:
 
 
 def _described(error: BaseException, notebook: Any, depth: int = 0) -> dict[str, Any]:
+    """Describes an exception and its causes as JSON data, with advice for common mistakes."""
     frames = traceback.extract_tb(error.__traceback__)
     own = [frame for frame in frames if not frame.filename.startswith(OWN_FILES)]
     printed = tracebacks.printed(error, OWN_FILES) if depth == 0 else ""
@@ -431,5 +443,6 @@ class Usage:
             status = os.pread(self._status, 4096, 0)
             peak = int(status.split(b"VmHWM:")[1].split(None, 1)[0])
             self._resident = int(status.split(b"VmRSS:")[1].split(None, 1)[0])
+            # Writing 5 to `clear_refs` resets the peak.
             os.write(self._reset, b"5")
         return peak

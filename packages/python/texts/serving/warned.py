@@ -41,7 +41,9 @@ def deciding_errors(entries: Sequence[Filter]) -> list[Filter]:
 
 
 class Warned:
-    """Intercepts the warnings that pass the filters of this process."""
+    """Intercepts the warnings that pass the filters of this process, during one map. Run each call
+    inside ``watching``, and then ``take`` its categories.
+    """
 
     def __init__(self, kernel_filters: Sequence[Filter]) -> None:
         self._kernel_filters = kernel_filters
@@ -61,7 +63,7 @@ class Warned:
     @contextlib.contextmanager
     def watching(self) -> Iterator[None]:
         """Surrounds a call."""
-        # Not earlier, since the kernel's imports came before its filters too.
+        # Add the kernel's filters only now, since they did not apply to its imports either.
         while self._errors:
             _add_filter(*self._errors.pop())
         if self._has_shown:

@@ -2,6 +2,9 @@
 
 ``pickled-frames.ts`` describes the form. Neither library is imported here: a value can only be a
 frame if the function has imported its library.
+
+Start at ``frame_of``. The converters for pandas and Polars follow, and then the helpers that encode
+a column.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 The worker lays out and publishes the result file. This process only fills in the given byte ranges,
 so the arrays never pass through a pipe. ``held-arrays.ts`` is the other side.
+
+``pickled`` separates the arrays from the pickle, and ``Holder.hand_over`` writes or sends them.
 """
 
 from __future__ import annotations

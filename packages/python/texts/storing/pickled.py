@@ -2,6 +2,9 @@
 
 A "recipe" is a small pickle that rebuilds a result from its HDF5 datasets; see
 ``docs/reference/serve.md``.
+
+Start at ``Results.stored``. "ACME" in capitals is the original Python package, whose rules decide
+which parts of a result become datasets.
 """
 
 from __future__ import annotations
@@ -25,7 +28,9 @@ EXACT_INTEGERS = 2**53
 
 
 class Results:
-    """Converts results for storage. ``rank`` is a result's number of dimensions, if stacked."""
+    """Converts results for storage. ``rules`` is the module ``results``, and ``rank`` is a result's
+    number of dimensions if results are stacked.
+    """
 
     def __init__(self, rules: Any, dumps: Callable[[Any], bytes], rank: int | None) -> None:
         self._dumps = dumps
@@ -44,6 +49,8 @@ class Results:
         return "value" if form == "bytes" else "pickle", self._dumps(value)
 
     def _typed(self, value: Any) -> list[Any]:
+        """Returns a result's Python types, member names, datasets and kind, or raises Unstorable.
+        """
         members = list(value) if isinstance(value, (list, tuple)) else [value]
         names = [str(name) for name in getattr(value, "_fields", ())]
         names = names if isinstance(value, tuple) and len(names) == len(members) else []
@@ -107,6 +114,9 @@ class Results:
     def _as_stored(
         self, datasets: list[Any], references: dict[int, Any], members: list[Any]
     ) -> tuple[Any, dict[int, Any]]:
+        """Returns the arguments of ``_recipe`` for a result that is rebuilt from its datasets
+        alone.
+        """
         several = len(datasets) == len(members)
         exact = [references.get(id(one)) for one in members] if several else [None]
         stored = {
@@ -172,6 +182,7 @@ def _reference(at: int, value: Any, dataset: Any) -> list[Any] | None:
 
 
 def _description(value: Any, as_float: bool) -> Any:
+    """Describes a value's nested types, with equal neighbours run-length encoded."""
     import numpy
 
     kind = type(value)

@@ -1,6 +1,9 @@
 // Builds the members of a container (a run's combined HDF5 file) that holds copies of the results instead
 // of links. Such a container opens quickly, allows any number of readers, and can be shared without other
 // files. Small results come from the workers' reports, and the rest from their files.
+//
+// Start at `buildMembers`. `EarlyGroups` does part of its work while the run is still in progress. `ContainerContent`
+// is the input of all functions that write a container.
 
 import {
   type Attributes,
@@ -164,7 +167,7 @@ class CallGroupBuilder {
       cached.includes(undefined) ||
       result.apart !== undefined
     ) {
-      return this.#group(index, { ...result, arrays });
+      return this.#buildWithoutPattern(index, { ...result, arrays });
     }
     return this.#buildFromPattern(
       index,
@@ -189,12 +192,13 @@ class CallGroupBuilder {
     // Write the 64-bit id as two 32-bit halves, which is faster than using a `BigInt64Array`.
     const id = taskIdAt(this.#content.calls, index);
     const taskId = Uint32Array.of(id % 2 ** 32, Math.floor(id / 2 ** 32));
+    // The order is that of `#attributes`. `host`, `run_id` and `code_hash` keep the pattern's values.
     values.push(taskId, undefined, undefined, undefined);
     values.push(...inputValues(this.#inputs, index));
     return filledGroup(pattern, values);
   }
 
-  async #group(index: number, result: DiskResult): Promise<Member> {
+  async #buildWithoutPattern(index: number, result: DiskResult): Promise<Member> {
     const members = new Map<string, Member>();
     for (const array of result.arrays) {
       const arrayCopy = await array.copy();

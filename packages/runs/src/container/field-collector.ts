@@ -1,6 +1,9 @@
 // Collects the fields of object results into columns for the container (a run's combined HDF5 file). A cell
 // is one call's value in a column. Scalars and small arrays are kept in memory; for large arrays, only
 // their location is kept.
+//
+// Start at `collectFields`, which feeds each call's files to a `FieldCollector`. `EarlyFields` begins the same work
+// while the run is in progress.
 import { basename } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type GroupNode, isStorableText, type NDArray, readDataset } from "@acme/hdf5";
@@ -173,8 +176,10 @@ function listOutputs({ shapes = [], apart, names }: WrittenResult): Output[] {
     });
 }
 
+/** Returned in place of a cell for a value that the container leaves out. */
 const unstorable = Symbol("unstorable");
 
+/** Builds the columns within fixed memory budgets. Add each call, and then read `collected`. */
 class FieldCollector {
   /** How many calls have been added. */
   calls = 0;

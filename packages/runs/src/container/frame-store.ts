@@ -6,6 +6,7 @@ import { elementsInFile, stackedElements, toFixedWidth } from "../files/stacked-
 import { resultLimits, storageLimits } from "../limits.js";
 import { frameGroup, frameVectors, type VectorStore } from "./frame-groups.js";
 
+/** Builds the groups of all frames of one container, within budgets for columns, text and numbers that they share. */
 export class FrameStore {
   readonly #copiesLarge: boolean;
   #vectorsLeft: number = resultLimits.frameColumns;
@@ -17,6 +18,8 @@ export class FrameStore {
   }
 
   /**
+   * Builds the group of a frame. Without `copiesLarge`, a frame with a large column is refused.
+   *
    * @param path - of the file that has the frame
    * @param offsetOf - finds a column in that file
    * @returns undefined if the frame exceeds a limit

@@ -24,6 +24,7 @@ interface Readers {
   readonly stacked: StackedReader | undefined;
 }
 
+/** Reads one version of a container. Get one from `open`, and check `holds` before reading a call with `arraysAt`. */
 export class ContainerResults {
   /** Whether the container holds the result of every call. */
   readonly isWhole: boolean;

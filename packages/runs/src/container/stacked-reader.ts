@@ -22,6 +22,7 @@ interface StoredStack {
   readonly lengths: NDArray | undefined;
 }
 
+/** Get one from `open`. `read` then cuts the results of some calls out of the array, and removes their padding. */
 export class StackedReader {
   /** How many consecutive calls may be read together. */
   readonly callsAtOnce: number;

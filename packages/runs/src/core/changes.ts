@@ -1,5 +1,9 @@
 // The rules that say what a difference means for one call: its result is outdated if it used what has changed,
 // doubtful if it may have used it, and otherwise current. `docs/reference/reruns.md` has them as a table.
+//
+// verdicts.ts calls one of three rules, depending on how the dependency is known: `observedChange` if the call was seen
+// to use it, `namedChange` if its arguments, declarations or script name it, and `fileChange` for a file whose verdict
+// is already decided. The first two return undefined if the difference does not matter.
 import { type FileGroup, isFileDependency, isValueDependency } from "./dependency.js";
 import type { Difference } from "./difference.js";
 import { folderOf, isIncidental, isLog, isNote, nameOf, typeOf } from "./file-names.js";
@@ -12,7 +16,7 @@ export interface Change {
   readonly verdict: "outdated" | "doubtful";
   /** Names what has changed, as in `data/s01.txt was deleted`. */
   readonly reason: string;
-  /** Set if something is gone. That is only a doubt if all that the call read is gone. */
+  /** Set if something was deleted. The result is merely doubtful if all files that the call read are gone. */
   readonly isLoss?: boolean;
 }
 
@@ -22,7 +26,7 @@ export interface CallFacts {
   readonly groups: readonly FileGroup[];
   /** The files that it has read, and the folders that hold them, with a final slash. */
   reads(): ReadonlySet<string>;
-  /** Whether it may have asked for a file's size unseen, and has read no file below the folder. */
+  /** Whether the call may have asked for this file's size unobserved, and has read no file below the folder. */
   mayGoBySize(path: string, folder: string): boolean;
 }
 
@@ -57,6 +61,7 @@ export function observedChange(
   return fileChange(isUpdatedBySeveral ? "doubtful" : "outdated", difference, run);
 }
 
+/** Describes a file as changed, new or deleted. If its content may be the same, the verdict is `doubtful`. */
 export function fileChange(
   verdict: Change["verdict"],
   { before, now, isUnsure }: Difference,
@@ -116,7 +121,10 @@ function valueChange(
   };
 }
 
-/** Whether a list has lost a file but still has its like. That is no purge, and a call may now pick another. */
+/**
+ * Whether a list has lost a file but still has others of that type. The inputs were then not simply cleared away, and a
+ * call may now pick another file.
+ */
 export function leavesOthers({ now: [, , state], removed }: Difference): boolean {
   const names = Array.isArray(state) ? state : (state as { readonly names?: string[] }).names;
   const types = new Set(removed.map(typeOf));
@@ -125,7 +133,7 @@ export function leavesOthers({ now: [, , state], removed }: Difference): boolean
 
 type Names = Pick<Difference, "added" | "removed">;
 
-/** A call has seen the files that it has read, even if they came after its worker had listed the folder. */
+/** Drops the added files that the call has read. It saw them, even if its worker had listed the folder earlier. */
 const unseenNames = ({ added, removed }: Names, call: CallFacts): Names => ({
   added: added.filter((path) => !call.reads().has(path)),
   removed,
@@ -166,7 +174,7 @@ function listingChange(difference: Difference, call: CallFacts, run: RunFacts): 
     if (isNote(path) || (readCount === undefined && readCounts.size > 0)) return undefined;
     if (readCount === undefined && isIncidental(path) && !isMostCommon(type, counts))
       return undefined;
-    // A folder among the arguments is input by the user's own word.
+    // The user has passed this folder as an argument, so its files are certainly input.
     return call.groups.some((group) => isBelow(group, folder)) ? "outdated" : "doubtful";
   };
   const { added, removed } = unseenNames(difference, call);
@@ -196,8 +204,8 @@ export function namedChange(
   if (kind === "needed") return fileChange("outdated", difference, run);
   if (run.outputs.get(path) !== undefined) return undefined;
   if (call.isFullyObserved) {
-    const isOfOthers = isCommon && run.opened.has(path);
-    if (isOfOthers || kind === "mentioned" || kind === "glob") return undefined;
+    const isReadByOtherCalls = isCommon && run.opened.has(path);
+    if (isReadByOtherCalls || kind === "mentioned" || kind === "glob") return undefined;
     // `stat -c %s` looks like `test -f`. In a folder that a program was given for nothing else, sizes count.
     const isResized = (before[2] as FileStamp).bytes !== (now[2] as FileStamp).bytes;
     const countsBySize = () =>
@@ -207,6 +215,7 @@ export function namedChange(
   return fileChange("outdated", difference, run);
 }
 
+/** The meaning of files that were added to or removed from a named folder or glob. */
 function contentsChange(
   difference: Difference,
   { kind, files, listing = "" }: FileGroup,

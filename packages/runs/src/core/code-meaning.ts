@@ -33,19 +33,27 @@ export function hasSameMeaning(
   return new Reach(before, facts).meaning() === new Reach(now, facts).meaning();
 }
 
-type Placed = readonly [module: ModuleOutline | undefined, part: CodePart];
+type PartInModule = readonly [module: ModuleOutline | undefined, part: CodePart];
 
-/** Finds the parts that count, by following names from the entries and from what calls were seen to use. */
+/**
+ * Finds the parts that count in one version of the code, by following names from the entries and from what calls were
+ * seen to use. The constructor repeats that until nothing is added. `meaning` then summarizes those parts. The fields
+ * of a part, and the targets `""`, `"*"` and `"?"`, are explained at `CodePart` and `ModuleName`.
+ */
 class Reach {
   readonly #modules: readonly ModuleOutline[];
   readonly #uses: ReadonlySet<string>;
-  readonly #definitions = new Map<string, Placed[]>();
+  readonly #definitions = new Map<string, PartInModule[]>();
+  /** The parts that count, each with its module. An entry has no module. */
   readonly #counting = new Map<CodePart, ModuleOutline | undefined>();
   readonly #loaded = new Set<ModuleOutline>();
+  /** The modules whose names may be enumerated, so that all their parts count. */
   readonly #listed = new Set<ModuleOutline>();
+  /** The names that counting parts mention, and those that they use as values. */
   readonly #names = new Set<string>();
   readonly #passed = new Set<string>();
   readonly #reads = new Set<CodeAspect>();
+  /** For each module, regular expressions for the computed names that are looked up in it. */
   readonly #patterns = new Map<ModuleOutline, Set<string>>();
   #loadsModules = false;
 
@@ -59,14 +67,15 @@ class Reach {
     const used = new Set(uses.map(([path]) => path));
     for (const module of modules) if (used.has(module.path)) this.#loaded.add(module);
     for (const part of entries) this.#counting.set(part, undefined);
-    for (let size = -1; size !== this.#size; ) {
-      size = this.#size;
+    for (let size = -1; size !== this.#foundCount; ) {
+      size = this.#foundCount;
       for (const [part, module] of this.#counting) this.#follow(module, part);
       for (const module of modules) this.#visit(module);
     }
   }
 
-  get #size(): number {
+  /** Grows with everything that is found, so the search is complete once it stays the same. */
+  get #foundCount(): number {
     const sets = [this.#counting, this.#loaded, this.#listed, this.#names, this.#passed];
     return sets.reduce((sum, { size }) => sum + size, this.#reads.size + +this.#loadsModules);
   }
@@ -75,19 +84,24 @@ class Reach {
     return this.#uses.has(`${path}\0${use}\0${name}`);
   }
 
+  /** Adds the parts of a module that count, given what has been found so far. */
   #visit(module: ModuleOutline): void {
     if (this.#names.has(module.name) || this.#names.has("*")) this.#loaded.add(module);
     if (!this.#loaded.has(module)) return;
     // What cannot be parsed may name anything.
-    if (module.parts === undefined) this.#list(undefined, "*");
-    if (this.#passed.has(module.name) || this.#wasUsed(module, "listed") || this.#isText(module))
+    if (module.parts === undefined) this.#markListed(undefined, "*");
+    if (
+      this.#passed.has(module.name) ||
+      this.#wasUsed(module, "listed") ||
+      this.#countsAsText(module)
+    )
       this.#listed.add(module);
     const isListed = this.#listed.has(module);
     // Among the names of a package are its modules.
     this.#loadsModules ||= isListed;
     for (const part of module.parts ?? []) {
       if (isListed || this.#counts(module, part)) this.#counting.set(part, module);
-      for (const star of isListed ? (part.stars ?? []) : []) this.#list(module, star);
+      for (const star of isListed ? (part.stars ?? []) : []) this.#markListed(module, star);
     }
   }
 
@@ -109,13 +123,14 @@ class Reach {
     );
   }
 
+  /** Adds what a counting part refers to. */
   #follow(module: ModuleOutline | undefined, part: CodePart): void {
     const { name = "", imports } = part;
     for (const one of part.names ?? []) this.#names.add(one);
     for (const one of part.passed ?? []) this.#passed.add(one);
     for (const aspect of part.reads ?? []) this.#reads.add(aspect);
     const isIdle = part.listsWhenRun && module && !this.#wasUsed(module, "ran", name);
-    for (const target of isIdle ? [] : (part.listed ?? [])) this.#list(module, target);
+    for (const target of isIdle ? [] : (part.listed ?? [])) this.#markListed(module, target);
     if (module && this.#isRead(module, part, "types"))
       for (const one of part.typeNames ?? []) this.#names.add(one);
     // A link or a `package.json` may lead to a file of another name.
@@ -135,7 +150,7 @@ class Reach {
     }
   }
 
-  #list(own: ModuleOutline | undefined, target: ModuleName): void {
+  #markListed(own: ModuleOutline | undefined, target: ModuleName): void {
     for (const module of this.#targets(own, target)) {
       this.#loaded.add(module);
       this.#listed.add(module);
@@ -154,7 +169,8 @@ class Reach {
     return this.#modules.some((module) => module.name === name);
   }
 
-  #isText(module: ModuleOutline): boolean {
+  /** Whether the module's whole text counts, because it may be read as text or could not be parsed. */
+  #countsAsText(module: ModuleOutline): boolean {
     return module.parts === undefined || this.#reads.has("text") || this.#wasUsed(module, "text");
   }
 
@@ -179,7 +195,7 @@ class Reach {
     };
     const texts = [...this.#loaded].map((module) => {
       const parts = module.parts?.flatMap((part) => describe(module, part));
-      return JSON.stringify([module.path, this.#isText(module) ? module.sha256 : parts]);
+      return JSON.stringify([module.path, this.#countsAsText(module) ? module.sha256 : parts]);
     });
     return texts.sort().join("\n");
   }

@@ -5,6 +5,7 @@ import { getOrInsert } from "@acme/runtime/values";
 import { type Acceptance, type Dependency, type FileGroup, keyOf } from "./dependency.js";
 import { type Difference, difference, type Recorder, type Surroundings } from "./difference.js";
 
+/** An acceptance, indexed by call number and by dependency. `ids` is undefined if it applies to all calls. */
 export type Accepted = Acceptance & {
   readonly ids: ReadonlySet<number> | undefined;
   readonly byKey: ReadonlyMap<string, Dependency>;
@@ -43,10 +44,10 @@ export class Comparer {
 
   /** The acceptances for a call's results from this revision on. */
   acceptedFor({ id, revision, setAside }: Holder): readonly Accepted[] {
-    const isOfOther = (at: number) =>
+    const wasSetAside = (at: number) =>
       setAside !== undefined && setAside[0] <= at && at < setAside[1];
     return this.#accepted.filter(
-      (one) => revision <= one.revision && !isOfOther(one.revision) && (one.ids?.has(id) ?? true),
+      (one) => revision <= one.revision && !wasSetAside(one.revision) && (one.ids?.has(id) ?? true),
     );
   }
 
@@ -66,7 +67,10 @@ export class Comparer {
     return differences;
   }
 
-  /** Like `compare`, for a list that many calls have. A group stands for the entries that `list` gives. */
+  /**
+   * Like `compare`, but caches the answer for a list that many calls share. If `key` is a file group, `list` must
+   * return its entries.
+   */
   compareOnce(
     key: readonly Dependency[] | FileGroup,
     { recorder: { revision }, accepted }: Viewpoint,
@@ -81,5 +85,6 @@ export class Comparer {
   }
 }
 
+/** Returns the other states of this dependency that the user has accepted. */
 export const acceptedStates = (entry: Dependency, accepted: readonly Accepted[]): Dependency[] =>
   accepted.map(({ byKey }) => byKey.get(keyOf(entry))).filter((one) => one !== undefined);

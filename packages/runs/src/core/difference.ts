@@ -24,6 +24,7 @@ import { wholeRun } from "./observed-lines.js";
 import type { RunOutputs } from "./run-outputs.js";
 import { withoutMark } from "./run-reads.js";
 
+/** What a comparison needs to know besides the entry: today's state, and what the run itself has written. */
 export interface Surroundings {
   readonly today: Today;
   readonly outputs: RunOutputs;
@@ -69,7 +70,10 @@ export function difference(
   );
 }
 
-/** A file that the run itself has written anew counts as changed, even if its samples are the same. */
+/**
+ * Whether a file's metadata has changed while its content may be the same. A file that the run itself has written anew
+ * counts as changed, even if its samples are the same.
+ */
 function isUnsure([, path, before]: FileDependency, surroundings: Surroundings): boolean {
   const { today, outputs } = surroundings;
   if (compareVersions(today.withHash(path, before), today.file(path)) !== "unsure") return false;
@@ -77,6 +81,7 @@ function isUnsure([, path, before]: FileDependency, surroundings: Surroundings):
   return left === undefined || !isSameFile(path, left, surroundings);
 }
 
+/** Returns the entry with today's value, or undefined if it is unchanged or the run itself has changed it. */
 function changedValue(
   [kind, name, before]: ValueDependency,
   recorder: Recorder,
@@ -90,12 +95,13 @@ function changedValue(
   if (left === undefined) return [kind, name, now];
   // Another call may have written the path since. Only its disappearance is somebody else's doing.
   const isLost = kind === "path" && now === "absent" && left.stamp && !isAbsent(left.stamp);
-  // A folder that the run made says something only to the call whose outputs it held.
-  const isTelling =
+  // The loss of a folder that the run made matters only to the call whose outputs it held.
+  const concernsCall =
     before !== "folder" || outputs.makersOf(name).some(({ id }) => id === recorder.id);
-  return isLost && isTelling && !outputs.isShared(name) ? [kind, name, now] : undefined;
+  return isLost && concernsCall && !outputs.isShared(name) ? [kind, name, now] : undefined;
 }
 
+/** Returns the entry with today's version, or undefined if it is unchanged or the run's own writes explain it. */
 function changedFile(
   [kind, path, before]: FileDependency,
   recorder: Recorder,

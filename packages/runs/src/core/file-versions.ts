@@ -1,5 +1,8 @@
-// Tracks the versions of the files that a run depends on. A run gets a new revision when it is updated. The
-// table holds each file's version at the start of each revision, and the hashes of other versions seen.
+// Tracks the versions of the files that a run depends on. A `FileStamp` identifies one version, and `compareVersions`
+// decides whether two have the same content. The smaller predicates above it compare only metadata.
+//
+// A run gets a new revision when it is updated. `FileTable` holds each file's version at the start of each revision,
+// and the hashes of other versions seen.
 
 /** Metadata that distinguishes versions of a file without reading it. */
 export interface FileStamp {
@@ -83,6 +86,7 @@ export const hasSameContent = (before: FileVersion, current: FileVersion): boole
 
 export type FileEntries = readonly (readonly [path: string, versions: readonly FileVersion[]])[];
 
+/** The known versions of each file. `FileRecord` loads it from `files.json`, and saves its `entries`. */
 export class FileTable {
   /** True if the table has unsaved changes. */
   isChanged = false;

@@ -1,5 +1,5 @@
-// Expands a pattern as Python's `glob` and the C library's do. Workers and plans use this same function, so
-// that a difference between their answers is a change of the files.
+// `expandGlob` expands a pattern as Python's `glob` and the C library's do. Workers and plans use this same function,
+// so that a difference between their answers is a change of the files.
 import { rerunLimits } from "../limits.js";
 
 const wildcard = /[*?]|\[.+\]/;

@@ -48,19 +48,20 @@ export class GrownLists {
   /** Returns the doubt that replaces the usual meaning of a difference, if there is one. */
   doubtFor(difference: Difference, call: CallFacts, revision: number): Change | undefined {
     const known = this.#growths.get(difference) ?? {
-      growth: this.#moreNames(difference) ?? this.#moreLines(difference, call),
+      growth: this.#growthOfNames(difference) ?? this.#growthOfLines(difference, call),
     };
     this.#growths.set(difference, known);
     if (known.growth === undefined) return undefined;
     const { reason, count, paths = [] } = known.growth;
     if (paths.length > 1 && paths.every((path) => call.reads().has(path))) return undefined;
-    // Without new indices, new items are for the old ones, unless each had just one. A list may have a header.
+    // If the array has no new indices, the old ones may use the new items, unless the list had exactly one item for
+    // each index. One spare item is allowed, as a header.
     const spare = count - this.#array.indicesUntil(revision);
     if (!this.#array.hasNewIndices && spare !== 0 && spare !== 1) return undefined;
     return { verdict: "doubtful", reason };
   }
 
-  #moreNames({ before, now, added, removed }: Difference): Growth | undefined {
+  #growthOfNames({ before, now, added, removed }: Difference): Growth | undefined {
     const [first] = added;
     if (first === undefined || removed.length > 0) return undefined;
     // Without a pattern, the folder may also hold files that the script does not pick from.
@@ -77,18 +78,19 @@ export class GrownLists {
     return { reason, count: paths.length, paths };
   }
 
-  #moreLines({ before }: Difference, { groups }: CallFacts): Growth | undefined {
+  #growthOfLines({ before }: Difference, { groups }: CallFacts): Growth | undefined {
     if (before[0] !== "file" && before[0] !== "named") return undefined;
     const [, path, stamp] = before;
     const isNamed = groups.some(({ kind, files }) => kind === "code" && files.includes(path));
-    // A file of one index is its data.
-    if (!isNamed && this.#readersOf(path) < 2) return undefined;
+    // A file that only one index reads is its data, and not the list.
+    if (!isNamed && this.#readerCount(path) < 2) return undefined;
     const count = this.#array.linesBeforeGrowth(path, stamp);
     if (count === undefined) return undefined;
     return { reason: `${this.#run.shown(path)} ${grownPhrase}`, count };
   }
 
-  #readersOf(path: string): number {
+  /** Counts the calls that have read a file, up to 2. */
+  #readerCount(path: string): number {
     if (this.#readers === undefined) {
       this.#readers = new Map();
       for (const [id, attempts] of this.#observations.attempts) {

@@ -1,4 +1,6 @@
-// Matches the calls of a map with those of the stored run by their keys, and assigns numbers to new calls.
+// When a map runs again with edited inputs, each unchanged call must keep its number, and thereby its result and its
+// seed. `matchCalls` matches the map's calls with those of the stored run by their keys, which identify their
+// arguments, and assigns numbers to new calls.
 import { addTo } from "@acme/runtime/values";
 
 /** A call whose arguments are no longer among the inputs. Its result stays until `tidy`. */

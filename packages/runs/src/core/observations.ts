@@ -44,14 +44,16 @@ export interface OutputHistory {
   readonly writers: { readonly attempt: Attempt; readonly how: Output[1] }[];
 }
 
+/** Why a call for which `isDamaged` holds is computed again. */
 export const damageReason = "another call wrote to a file that it read back";
 
 const none: readonly never[] = [];
 
+/** The index of one run. `add` each recorded line, and then query it. */
 export class Observations {
   /** By call number. */
   readonly attempts = new Map<number, Attempt[]>();
-  /** By revision: what counts for all its calls. */
+  /** By revision: the dependencies that all its calls share, and the code that they have used. */
   readonly common = new Map<number, Dependency[]>();
   readonly uses = new Map<number, CodeUse[]>();
   readonly outputs = new Map<string, OutputHistory>();
@@ -173,7 +175,7 @@ export class Observations {
     for (const entries of this.#persistentByProcess.values()) yield* entries;
   }
 
-  /** The outputs that these attempts have read or found. */
+  /** Returns the outputs that were read or found by the attempts for which `counts` is true. */
   outputsUsed(counts: (attempt: Attempt) => boolean): Set<string> {
     const attempts = [...this.attempts.values()].flat().filter(counts);
     const lists = new Set(attempts.flatMap((one) => [...this.listsOf(one), one.persistent]));

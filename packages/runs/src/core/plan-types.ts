@@ -53,11 +53,14 @@ export interface Evidence {
     to: string,
     calls: { readonly revision: number; readonly isUnfinished?: boolean },
   ): boolean;
-  /** Whether this machine found today's program of a name then too. The nodes may not see that one. */
+  /**
+   * Whether this machine found the same program under this name when it planned the revision. The nodes may not see
+   * that program.
+   */
   isProgramAsPlanned(name: string, revision: number): boolean;
-  /** The last revision that an earlier release planned, or -1. */
+  /** The last revision that an earlier release of acme planned, or -1 if there is none. */
   readonly earlierUntil: number;
-  /** Whether that release knew all files that a result's call read. */
+  /** For a result of such an earlier release: whether all files that its call read were recorded. */
   wasObserved(result: Pick<ResultInfo, "revision" | "endedMs">): boolean;
   /** The latest time at which any call of the run may have been running. */
   readonly activeUntilMs: number;
@@ -108,7 +111,7 @@ export interface DesiredState {
     readonly version: string;
     /** Describes how the code differs from the last accepted version. Undefined if it is the same. */
     readonly change: string | undefined;
-    /** Set if that description names nothing, so that a changed package says more. */
+    /** Set if that description names no file or function. The name of a changed package is then shown instead. */
     readonly isUnnamed?: boolean;
   };
   /** The files that a call names or needs, by its position. */
@@ -141,7 +144,7 @@ export type CallsByReason = Map<string, number[]>;
 export interface Plan {
   /** How many calls keep their results. */
   readonly kept: number;
-  /** Those of them whose result is an earlier version, or one that an unfinished call was to replace. */
+  /** The kept calls whose result is a restored version, or one that an unfinished call was to replace. */
   readonly restored: ReadonlyMap<number, ResultInfo>;
   /** How many calls are new to the run. */
   readonly added: number;
@@ -151,12 +154,15 @@ export interface Plan {
   readonly removed: number;
   /** The calls whose results are computed again. */
   readonly outdated: CallsByReason;
-  /** The outdated results that it would keep, and which therefore stop it. `blockingCode` if code has changed. */
+  /**
+   * The outdated results that the plan would keep, and which therefore stop the command. They are in `blockingCode` if
+   * code has changed, and in `blocking` if data has.
+   */
   readonly blocking: CallsByReason;
   readonly blockingCode: CallsByReason;
-  /** The doubtful results that it would keep, which stop it too. */
+  /** The doubtful results that the plan would keep, which also stop the command. */
   readonly doubtful: CallsByReason;
-  /** The outdated outputs on which calls have failed, and which are still there. They stop it too. */
+  /** The outdated outputs on which calls have failed, and which still exist. They also stop the command. */
   readonly stuck: readonly StaleOutput[];
   /** The kept calls that were not fully observed, and had too many files around them for a snapshot. */
   readonly unchecked: readonly number[];

@@ -36,6 +36,7 @@ export const countsUnder = (
   revision: number,
 ): boolean => revision >= accepted.revision || !accepted.pending.has(id);
 
+/** The entry point: returns the plan that leads from the stored run to what the map asks for. */
 export function plan(current: CurrentState, desired: DesiredState): Plan {
   return new Planner(current, desired).plan();
 }
@@ -63,6 +64,7 @@ class AcceptedChanges {
   }
 }
 
+/** Builds one plan. `plan` visits each call, and `#keepsResult` decides whether it is kept or pending. */
 class Planner {
   readonly #current: CurrentState;
   readonly #desired: DesiredState;
@@ -176,13 +178,17 @@ class Planner {
     };
   }
 
-  /** A revision has one snapshot and one state of its globs, which further calls would replace when they start. */
+  /**
+   * Whether the revision has a snapshot or globs that are listed when calls start. It can store only one state of them,
+   * so further calls need a new revision.
+   */
   #hasStartState(): boolean {
     const { evidence, revision } = this.#current;
     if ([...this.#groups.keys()].some(isListedAtStart)) return true;
     return (this.#desired.gap ?? evidence.revisions.get(revision)?.snapshot) !== undefined;
   }
 
+  /** Decides whether a call keeps its result, and records the reasons in the plan. */
   #keepsResult(id: number): boolean {
     const { calls, redo } = this.#desired;
     const result = this.#current.results.get(id);
@@ -199,7 +205,7 @@ class Planner {
     const revision = Math.min(computedUnder(result), calls.returned.get(id) ?? Infinity);
     const subject = { ...subjectOf(id, result), revision };
     const findings = this.#verdicts.of(subject);
-    // Nothing is lost by computing a call whose result nobody sees.
+    // A result that is invalid, or whose call was removed, is not shown, so nothing is lost by recomputing it.
     const isUndecided = wasValid && !calls.returned.has(id);
     const isUnchecked = this.#desired.redoesDoubtful && this.#verdicts.isUnchecked(subject);
     const forcedReason = this.#forcedReason(subject, result, findings);
@@ -281,6 +287,10 @@ class Planner {
       .find(([path, how]) => how === "made" && isOverwritten(path))?.[0];
   }
 
+  /**
+   * Returns the change for which a call is computed again, or undefined to keep its result. `isUndecided` means that
+   * the result is valid so far, so that only the user's options can discard it.
+   */
   #reasonToCompute(findings: readonly Finding[], isUndecided: boolean): string | undefined {
     if (findings.length === 0) return undefined;
     const { update, accepts, redoesDoubtful, count, isReview } = this.#desired;
@@ -373,6 +383,10 @@ class Planner {
     );
   }
 
+  /**
+   * Lists the files whose current versions the plan records. `hasOtherFiles` is true if a pending call gets another
+   * version than the recorded one.
+   */
   #newVersions(): Pick<Plan, "newVersions"> & { hasOtherFiles: boolean } {
     const { evidence, hasNoFileTable } = this.#current;
     const newVersions = new Set<string>();

@@ -7,10 +7,14 @@ import { folderOf, isLog, typeOf } from "./file-names.js";
 import type { Attempt, Observations, OutputHistory } from "./observations.js";
 import { wholeRun } from "./observed-lines.js";
 
-/** Each start of a call may replace the checkpoint that it has read, which therefore came from an earlier one. */
+/**
+ * Whether `one` is a later attempt of the same call and revision. A call may replace the checkpoint that it has read,
+ * so an attempt's checkpoint can only come from an earlier attempt.
+ */
 const isLaterStart = (one: Attempt, other: Attempt): boolean =>
   one.id === other.id && one.revision === other.revision && one.endedMs > other.endedMs;
 
+/** Whether an attempt has read a file and then changed it. */
 const hasContinued = ({ used }: Attempt, path: string): boolean =>
   used.some(([kind, name]) => kind === "updated" && name === path);
 
@@ -46,8 +50,8 @@ export class RunOutputs {
   }
 
   /**
-   * Whether a new entry of a folder is the run's own. Until a killed call has run again, that holds for all
-   * that look like the outputs of the other calls.
+   * Whether the run itself has written a new entry of a folder. A killed call may have left unrecorded files, so until
+   * it has run again, any entry with the folder and type of a known output counts too.
    */
   explainsNew(path: string): boolean {
     if (this.get(path) !== undefined) return true;
@@ -61,7 +65,10 @@ export class RunOutputs {
     return this.#typesByFolder.has(describe(path));
   }
 
-  /** Whether several calls write a file, such as a database or a scratch file. A successor's does not count. */
+  /**
+   * Whether several calls write a file, such as a database or a scratch file. A call that takes a file over from a
+   * removed call in a later revision does not make it shared.
+   */
   isShared(path: string): boolean {
     const writers = this.get(path)?.writers ?? [];
     if (writers.length < 2) return false;

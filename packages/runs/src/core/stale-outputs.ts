@@ -25,7 +25,10 @@ const otherArguments: Finding = {
   differences: [],
 };
 
-/** An attempt that failed on a stale output may have written to the very database whose change made it stale. */
+/**
+ * Returns the other files that both the maker of `path` and the call's last attempt have updated, if that attempt
+ * failed because `path` was stale. Its own write may hide the change, as to a database, that made `path` stale.
+ */
 function hiddenChanges(path: string, maker: Attempt, last: Attempt | undefined): string[] {
   if (last === undefined || last.hasSucceeded || !last.stale.includes(path)) return [];
   const updated = ({ used }: Attempt) =>
@@ -33,6 +36,7 @@ function hiddenChanges(path: string, maker: Attempt, last: Attempt | undefined):
   return updated(last).filter((name) => name !== path && updated(maker).includes(name));
 }
 
+/** Returns each stale output that still exists, with the changes that make it stale. */
 export function findStaleOutputs(
   { observations, today, isIgnored, scripts }: Evidence,
   { outputs, verdicts, isRemoved, shown }: RunView,

@@ -38,7 +38,9 @@ import { nearbyEntries } from "./snapshots.js";
 
 /** A change, with the differences that the user accepts by accepting it. */
 export interface Finding extends Change {
-  /** `code` if `acceptNewCode` keeps the result until an update, and `setting` if it does for good. */
+  /**
+   * What has changed. `acceptNewCode` keeps a result despite `code` until an update, and despite `setting` for good.
+   */
   readonly of: "data" | "code" | "setting";
   readonly differences: readonly Difference[];
 }
@@ -75,11 +77,16 @@ interface Inquiry extends CallFacts, Viewpoint {
 
 const none: readonly never[] = [];
 
+/**
+ * Judges the results of one plan, and caches the comparisons that calls share. `#judge` goes through the kinds of
+ * dependencies, with one `#judge…` method for each. `isEarlier` marks a result from an earlier release of acme, and
+ * `isSource` an attempt that is judged for the sake of its outputs.
+ */
 export class Verdicts {
   readonly #evidence: Evidence;
   readonly #map: MapFacts;
   readonly #surroundings;
-  readonly #run;
+  readonly #runFacts;
   readonly #comparer: Comparer;
   readonly #grownLists: GrownLists | undefined;
   readonly #lists = new Map<string, readonly Dependency[]>();
@@ -94,10 +101,11 @@ export class Verdicts {
       kind === "version" ? map.code.version : today.value(kind, name);
     this.#surroundings = { today: { ...today, value }, outputs, activeUntilMs, isIgnored };
     const shadowed = shadowFinder(evidence);
-    this.#run = { outputs, opened: observations.opened, shown, shadowed };
+    this.#runFacts = { outputs, opened: observations.opened, shown, shadowed };
     const accepted = acceptances.filter(({ untilUpdate }) => !(untilUpdate && updates));
     this.#comparer = new Comparer(this.#surroundings, accepted);
-    this.#grownLists = evidence.array && new GrownLists(evidence.array, observations, this.#run);
+    this.#grownLists =
+      evidence.array && new GrownLists(evidence.array, observations, this.#runFacts);
   }
 
   /** Returns the changes that concern a result: for each list of its dependencies, the first of each verdict. */
@@ -151,7 +159,7 @@ export class Verdicts {
     return { id, revision, endedMs, isUnfinished, codeHash: this.#evidence.codeAt(revision) };
   }
 
-  /** The subject's acceptances also apply to the attempts that it builds on. */
+  /** Judges a subject, and then each attempt whose outputs it builds on. Its acceptances apply to those too. */
   #withSources(subject: Subject, attempts: readonly Attempt[], isSource = false) {
     const acceptedFor = subject;
     const findings = this.#judge(subject, attempts, { acceptedFor, isSource });
@@ -215,7 +223,9 @@ export class Verdicts {
     const missing = isSource ? undefined : this.#map.missingOf(id);
     if (missing !== undefined) {
       const differences = this.#comparer.compare([["declared", missing, unknownFile]], inquiry);
-      this.#add(differences, inquiry, (one) => observedChange(one, inquiry, this.#run));
+      this.#addFindings(differences, inquiry, (one) =>
+        observedChange(one, inquiry, this.#runFacts),
+      );
     }
     if (hasGaps || isEarlier) this.#judgeSnapshot(inquiry, { isEarlier, hasGaps, isSource });
     const { findings } = inquiry;
@@ -237,13 +247,14 @@ export class Verdicts {
       const isScript = scripts.has(name) && one.before[2] !== "absent";
       if (isScript || (isIgnored(name) && kind !== "declared" && !isNamed(name))) return undefined;
       if (isSource && (kind === "output" || kind === "declared")) return undefined;
-      if (kind !== "named") return observedChange(one, inquiry, this.#run);
+      if (kind !== "named") return observedChange(one, inquiry, this.#runFacts);
       const group = inquiry.groups.find(({ files }) => files.includes(name));
-      return group && namedChange(one, group, inquiry, this.#run);
+      return group && namedChange(one, group, inquiry, this.#runFacts);
     };
     const [used = none, ...shared] = observations.listsOf(attempt);
-    this.#add(this.#comparer.compare(used, inquiry), inquiry, rule);
-    for (const list of shared) this.#add(this.#comparer.compareOnce(list, inquiry), inquiry, rule);
+    this.#addFindings(this.#comparer.compare(used, inquiry), inquiry, rule);
+    for (const list of shared)
+      this.#addFindings(this.#comparer.compareOnce(list, inquiry), inquiry, rule);
     const persistent = this.#comparer.compareOnce(attempt.persistent, inquiry);
     if (persistent.length === 0) return;
     const earlierEntries = new Set(attempt.persistent.slice(0, attempt.persistentCount));
@@ -253,7 +264,7 @@ export class Verdicts {
       earlierEntries.has(before) &&
       (before[0] === "code" || !ownKeys.has(keyOf(before))) &&
       !attempt.outputs.some(([path]) => path === before[1]);
-    this.#add(persistent.filter(isInherited), inquiry, rule);
+    this.#addFindings(persistent.filter(isInherited), inquiry, rule);
   }
 
   #judgeGroup(group: FileGroup, inquiry: Inquiry, hasKnownReads: boolean): void {
@@ -272,11 +283,11 @@ export class Verdicts {
       ? this.#comparer.compare(entries(), inquiry)
       : this.#comparer.compareOnce(group, inquiry, entries);
     const isIgnorable = kind === "folder" || kind === "glob" || kind === "mentioned";
-    this.#add(differences, inquiry, (one) => {
+    this.#addFindings(differences, inquiry, (one) => {
       const [entryKind, path] = one.before;
       if (inquiry.hasOwnVersion(path) || (isIgnorable && isIgnored(path))) return undefined;
       const isFullyObserved = entryKind === "contents" ? inquiry.isFullyObserved : hasKnownReads;
-      return namedChange(one, group, { ...inquiry, isFullyObserved }, this.#run);
+      return namedChange(one, group, { ...inquiry, isFullyObserved }, this.#runFacts);
     });
   }
 
@@ -293,12 +304,20 @@ export class Verdicts {
       const [kind, name] = one.before;
       if (scripts.has(name) || (kind === "module" && hasSameMeaning())) return undefined;
       if (kind === "program" && isProgramAsPlanned(name, revision)) return undefined;
-      return observedChange(one, inquiry, this.#run);
+      return observedChange(one, inquiry, this.#runFacts);
     };
-    this.#add(this.#comparer.compareOnce(this.#commonEntries(revision), inquiry), inquiry, rule);
+    this.#addFindings(
+      this.#comparer.compareOnce(this.#commonEntries(revision), inquiry),
+      inquiry,
+      rule,
+    );
     if (codeHash === undefined) return;
     if (codeHash === version || hasSameMeaning()) {
-      this.#add(this.#comparer.compareOnce(this.#newSettings(revision), inquiry), inquiry, rule);
+      this.#addFindings(
+        this.#comparer.compareOnce(this.#newSettings(revision), inquiry),
+        inquiry,
+        rule,
+      );
       return;
     }
     const { reason } =
@@ -306,7 +325,7 @@ export class Verdicts {
     const entries = getOrInsert(this.#lists, codeHash, (): Dependency[] => [
       ["version", "", codeHash],
     ]);
-    this.#add(this.#comparer.compareOnce(entries, inquiry), inquiry, () => ({
+    this.#addFindings(this.#comparer.compareOnce(entries, inquiry), inquiry, () => ({
       verdict: "outdated",
       reason,
     }));
@@ -319,7 +338,10 @@ export class Verdicts {
     ]);
   }
 
-  /** What the same code has today but not then: variables that were not set, and random streams. */
+  /**
+   * The settings that the same code has today but lacked in a revision: variables that were not set, and random
+   * streams.
+   */
   #newSettings(revision: number): readonly Dependency[] {
     return getOrInsert(this.#lists, `new ${revision}`, () => {
       const known = this.#recordOf(revision)?.settings.map(keyOf);
@@ -355,10 +377,10 @@ export class Verdicts {
         `nearby ${inquiry.recorder.revision} ${hasGaps}`,
         entries,
       );
-      this.#add(this.#comparer.compareOnce(key, inquiry), inquiry, (one) => {
+      this.#addFindings(this.#comparer.compareOnce(key, inquiry), inquiry, (one) => {
         const [, path] = one.before;
         if (inquiry.reads().has(path)) return undefined;
-        const change = fileChange("doubtful", one, this.#run);
+        const change = fileChange("doubtful", one, this.#runFacts);
         if (!snapshot.changed?.includes(path)) return change;
         return {
           ...change,
@@ -374,8 +396,8 @@ export class Verdicts {
         outputs.get(path)?.stamp ?? absentFile,
       ]),
     );
-    this.#add(this.#comparer.compareOnce(entries, inquiry), inquiry, (one) =>
-      isIgnored(one.before[1]) ? undefined : observedChange(one, inquiry, this.#run),
+    this.#addFindings(this.#comparer.compareOnce(entries, inquiry), inquiry, (one) =>
+      isIgnored(one.before[1]) ? undefined : observedChange(one, inquiry, this.#runFacts),
     );
   }
 
@@ -412,13 +434,14 @@ export class Verdicts {
     attempts: readonly Attempt[],
     { path, folder, isEarlier }: { path: string; folder: string; isEarlier: boolean },
   ): boolean {
-    if (isEarlier ? this.#run.opened.has(path) : !attempts.some((one) => one.ranPrograms))
+    if (isEarlier ? this.#runFacts.opened.has(path) : !attempts.some((one) => one.ranPrograms))
       return false;
     const entries = this.#entriesOf(attempts);
     if (entries.some((one) => isRead(one) && one[1].startsWith(`${folder}/`))) return false;
     return isEarlier || entries.some(([kind, name]) => kind === "path" && name === path);
   }
 
+  /** Whether all input files of a call have been deleted. */
   #isAllGone(attempts: readonly Attempt[], { groups }: Inquiry): boolean {
     const { today, codeData } = this.#evidence;
     const observed = this.#entriesOf(attempts).flatMap(([kind, path, state]) =>
@@ -429,7 +452,8 @@ export class Verdicts {
     return inputs.length > 0 && inputs.every((path) => isAbsent(today.file(path)));
   }
 
-  #add(
+  /** Applies a rule to differences, and adds a finding for the first of each origin and verdict. */
+  #addFindings(
     differences: readonly Difference[],
     inquiry: Inquiry,
     rule: (difference: Difference) => Change | undefined,
@@ -446,6 +470,7 @@ export class Verdicts {
           usual && (this.#grownLists?.doubtFor(one, inquiry, recorder.revision) ?? usual);
         const kind = `${change?.verdict} ${change?.isLoss === true}`;
         if (change && !seen.has(kind)) findings.push({ ...change, of, differences: all });
+        // Stop at an outdating change that is not a deletion, since nothing is more severe.
         if (seen.add(kind).has("outdated false")) break;
       }
     }

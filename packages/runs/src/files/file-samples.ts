@@ -1,4 +1,4 @@
-// Hashes evenly spaced blocks of a file that is too large to read whole.
+// Detects changes in a file that is too large to read whole, by hashing evenly spaced blocks of it ("samples").
 import { createHash } from "node:crypto";
 import { closeSync, openSync, readSync } from "node:fs";
 import { rerunLimits } from "../limits.js";

@@ -1,5 +1,8 @@
 // Reads and writes `.msgpack` files, which hold the frames of one encoded value as a msgpack list of
 // binaries. Large frames are written without copying, and can be located without being read.
+//
+// Use `writeFrames` and `readFrames` for a whole file, and `readStart`, `locateFrames` and `readPart` to read only some
+// of it. `publishRecord` writes any record of a run, in any format.
 
 import { closeSync, openSync, readSync } from "node:fs";
 import { type PublishedFile, type PublishOptions, publishBytes, readInto } from "@acme/hdf5";

@@ -8,6 +8,7 @@ export interface ArrayHolder extends PartHolder {
   readonly buffers: readonly ArrayBufferLike[];
 }
 
+/** Checks, for one result, that every held array ends up in one of its files. */
 export class HeldParts {
   readonly holder: ArrayHolder;
   readonly #writtenBytes = new Map<ArrayBufferLike, number>();

@@ -114,6 +114,10 @@ export interface FileBatch
   addBytes(path: string, parts: readonly Uint8Array[], holder?: ArrayHolder): Promise<void>;
 }
 
+/**
+ * Stores the results of one task. `put` each result, and `flush` whenever `isDue` and at the end. `discard` drops the
+ * files that are not yet published.
+ */
 export class ResultFiles {
   /** False for packs, because another process can only write into a separate file. */
   readonly takesHeldArrays: boolean;
@@ -270,6 +274,7 @@ export class ResultFiles {
     );
   }
 
+  /** Whether the batch is large or old enough to be flushed. */
   get isDue(): boolean {
     const { filesTogether, bytesTogether, togetherMs } = storageLimits;
     const { size, bytes, sizeMax = filesTogether } = this.#batch;
@@ -283,6 +288,7 @@ export class ResultFiles {
     return this.#batch.discard();
   }
 
+  /** Publishes the batch, and returns the outcome for each result in the order of `put`. */
   async flush(): Promise<PromiseSettledResult<WrittenResult>[]> {
     const pendingFiles = this.#unpublished;
     this.#unpublished = [];

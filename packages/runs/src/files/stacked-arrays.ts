@@ -1,5 +1,9 @@
 // Stacks the results of all calls into one array at the byte level. Converts them to a common type, gives
 // strings a fixed width, and pads results of different lengths.
+//
+// `stackedElements` streams the stacked array from one `ElementSource` per call, and `stackValues` builds it in memory.
+// A "slot" is the shape of one padded result. The helpers at the end create sources, convert small arrays for a
+// worker's report, and choose the width of strings.
 
 import {
   arrayOfBytes,

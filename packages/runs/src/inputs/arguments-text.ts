@@ -1,4 +1,6 @@
 // Formats a call's arguments, of any type and size, as short text for messages and files.
+//
+// Use `argumentsText` in messages, `wholeArgumentsText` in text files, and `argumentsRecord` in JSON files.
 import { inspect } from "node:util";
 import { shortenMiddle } from "@acme/runtime/text";
 import { formatFloat, isPlainObject, isWholeFloat, temporalType } from "@acme/runtime/values";

@@ -1,5 +1,8 @@
 // Describes how a run stores the arguments of its calls: one column for each varying argument, and each
 // shared value once.
+//
+// For example, calls `f(1, config)` and `f(2, config)` have the column `[1, 2]` as their "own" values, and `config` as
+// a shared one. `CallInputs` holds both with their layout, and `argumentsAt` rebuilds the arguments of one call.
 
 /** Where one argument of the mapped function comes from. */
 export type ArgumentSource =

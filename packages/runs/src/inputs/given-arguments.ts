@@ -43,6 +43,7 @@ interface Json {
   readonly float?: number;
 }
 
+/** One argument of one call, in the form in which a column stores it. Undefined if it was not recorded. */
 type Entry = number | bigint | string | Json | undefined;
 
 export function toEntry(value: unknown): Entry {

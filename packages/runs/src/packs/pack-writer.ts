@@ -39,6 +39,10 @@ interface OpenPack {
 /** A shared buffer that combines small pieces into one write. It must never be in use across an `await`. */
 let sharedWriteBuffer: Buffer | undefined;
 
+/**
+ * Creates its pack on the first write, and closes and reopens it as needed. `append` only writes, while `publish` also
+ * makes the records visible to other hosts. Workers get their writer from `threadWriter`.
+ */
 export class PackWriter {
   readonly #location: PackFolder;
   #pack: OpenPack | undefined;

@@ -1,6 +1,8 @@
 // Writes and reads the logs of a packed run, in which many calls share a file (a pack). Each chunk of a
 // call's output is one record. Logs and results use separate packs, so that verbose calls do not slow down
 // the search for results.
+//
+// Workers write with `appendLog` and `closeLog`. `PackedLogs` reads.
 import { crc32 } from "node:zlib";
 import { addTo } from "@acme/runtime/values";
 import type { StorePlace } from "../files/result-files.js";
@@ -57,6 +59,7 @@ function isAttemptHeading(data: Buffer): boolean {
   );
 }
 
+/** An index of log records by call number. `read` scans the packs once, and the text is read on demand. */
 export class PackedLogs {
   readonly #folder: string;
   readonly #byCall = new Map<number, PackRecord[]>();
@@ -75,6 +78,7 @@ export class PackedLogs {
   #currentRecords(id: number): PackRecord[] {
     const callRecords = this.#byCall.get(id) ?? [];
     callRecords.sort((a, b) => a.revision - b.revision || a.timeMs - b.timeMs);
+    // Only merged records have notes.
     const lastMergedIndex = callRecords.findLastIndex(({ notesBytes }) => notesBytes > 0);
     return callRecords.slice(Math.max(0, lastMergedIndex));
   }

@@ -1,5 +1,8 @@
 // Stores results on the worker as records of a pack, a file that holds many results. They are encoded
 // exactly like result files, and buffered in memory until they are published.
+//
+// Start at `PackedResults`, at the end. It lets `ResultFiles` encode into `FilesInMemory`, and converts the files to
+// records with `resultRecord`.
 import { basename } from "node:path";
 import { crc32 } from "node:zlib";
 import type { PublishedFile } from "@acme/hdf5";

@@ -70,13 +70,16 @@ const moveSnapshot = ({ files, changed, isOpen }: Snapshot, move: Move): Snapsho
   isOpen,
 });
 
+/** The content of `files.json`. `read` it, change its fields in place, and `save` it. */
 export class FileRecord {
   readonly table: FileTable;
   readonly revisions: Map<number, RevisionRecord>;
   /** By `code_hash`, for functions. */
   readonly codes: Map<string, CodeRecord>;
   readonly judgedEdits: JudgedEdits;
+  /** The states that the user has accepted, against which plans compare. */
   acceptances: readonly Acceptance[];
+  /** The same changes in words, for `provenance.json`. */
   accepted: readonly AcceptedChange[];
   /** The hashes of the tables and lists from which the inputs were read. */
   inputFiles: NonNullable<StoredRecord["inputFiles"]>;

@@ -1,4 +1,5 @@
-// Finds a run in a folder, which may hold the runs of several functions.
+// `findRun` finds a run in a folder, which may hold the runs of several functions. The first function has its records
+// in `.acme`, and each later one, called a "guest", in a subfolder of it.
 
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";

@@ -1,5 +1,8 @@
 // Detects that a project was renamed or copied along with its run folder, and translates the paths that the
 // run has recorded.
+//
+// `workingFolder` chooses where a resumed run works, `isSameProject` checks whether that is the same project, and
+// `moveBetween` returns the translation.
 
 import { existsSync, realpathSync } from "node:fs";
 import { basename, dirname, relative, resolve, sep } from "node:path";
@@ -48,6 +51,7 @@ function isCopy(candidate: string, original: string, folder: string): boolean {
   const [topFolder] = relative(candidate, folder).split(sep);
   const names = namesInSync(candidate).filter((name) => name !== topFolder);
   const commonNames = names.filter((name) => existsSync(resolve(original, name)));
+  // It counts as a copy if at least half of its entries also exist in the original.
   return commonNames.length > 0 && 2 * commonNames.length >= names.length;
 }
 

@@ -1,5 +1,8 @@
 // Reads and writes `provenance.json`, the long-term record of who started a run, when, where, and with
 // which versions and options. It has no effect on whether results are valid.
+//
+// A session describes itself with `sessionStart` and `readGitState`, and is stored by `writeProvenance`. `sessionsIn`
+// reads the sessions back. The `…Attributes` functions provide the same facts for the HDF5 container.
 
 import { execFile } from "node:child_process";
 import { hostname, userInfo } from "node:os";

@@ -1,5 +1,8 @@
 // Reads and writes the description of a run, which is stored before its first call: `run.json` and the call
 // numbers.
+//
+// `readRunFile` and `writeRunFile` handle `run.json` itself. To get a `StoredRun` from it, use `knownRun`, which reads
+// the call numbers from the folder, or `describedRun` if they are already in memory.
 
 import type { PublishOptions } from "@acme/hdf5";
 import { readTextNow, systemErrorCode } from "@acme/runtime/files";

@@ -6,7 +6,7 @@ import type { RunPaths } from "./run-paths.js";
 
 /** The content of `run.json`. `schema` changes whenever an older release would misread the folder. */
 export interface RunFile {
-  /** See `migration.ts` for the differences between schemas. */
+  /** See `migrations/schemas.ts` for the differences between schemas. */
   readonly schema: 1 | 2 | 3 | 4 | 5;
   /** The last revision that was planned under schema 1 or 2, and the last under any earlier schema. */
   readonly migratedAt?: number;

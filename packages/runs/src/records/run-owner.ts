@@ -15,6 +15,9 @@
 // Example: A holds `owner-1.json`, and its job is suspended. Two minutes later, B and C both find its
 // heartbeat stale, and try to create `owner-2.json`. B succeeds and deletes `owner-1.json`. C tries again,
 // finds B alive, and throws `RunInUseError`. When A wakes up, `check` returns `taken`, and A stops writing.
+//
+// Start at `OwnerToken.claim`. The functions after that class inspect a run's owner without claiming the run, and
+// `FolderWatch` signals to an owner that it has lost its folder.
 
 import { randomUUID } from "node:crypto";
 import { closeSync, openSync, readFileSync, readlinkSync, renameSync, writeSync } from "node:fs";

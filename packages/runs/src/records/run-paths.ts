@@ -1,5 +1,8 @@
 // Defines the paths of a run's files, and creates its folder. The names follow ACME. Internal records are
 // in a hidden folder, so that users see only the results.
+//
+// Start at `runPaths`. `fileNameOf` converts a function's name for use in those paths, and `makeRunFolder` creates the
+// folder.
 
 import { createHash } from "node:crypto";
 import { access, constants, mkdir } from "node:fs/promises";

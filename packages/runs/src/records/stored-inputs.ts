@@ -1,4 +1,6 @@
 // Stores and reads the inputs of a run: in full for resuming it, and as columns for displaying them.
+//
+// `encodeInputs` and `readInputs` handle the full inputs. `recordColumns` and `givenArguments` handle the columns.
 
 import type { Wording } from "@acme/runtime/text";
 import {

@@ -1,5 +1,6 @@
-// Lists the calls of a growing map, whose inputs are not known in advance. A call is found by its key, so a
-// later session may submit the same calls in any order.
+// A "growing" map gets its calls one by one while it runs, so its inputs are not known in advance. This file appends
+// those calls to `.acme/submitted.ndjson`, and reads them back. A call is found by its key, so a later session may
+// submit the same calls in any order.
 import { closeSync, fdatasyncSync, openSync, writeFileSync } from "node:fs";
 import { readTextNow } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";

@@ -10,6 +10,7 @@ const memoryKillPatterns = [
 ];
 const timeKillPattern = /^C(?:all|ommand)TimeoutError: |^CallKilledError: .*time limit/;
 
+/** `JournalIndex` reports each `failed`, `larger` and `done` entry to this, in order. */
 export class CallKills {
   /** A call was killed for memory or time, even if it has succeeded since. */
   any = false;
@@ -26,6 +27,7 @@ export class CallKills {
     if (isMemoryKill || isTimeKill) this.any = true;
   }
 
+  /** Records that a call was killed, and is retried in a job of this size. */
   grown(id: number, { memoryBytes = 0 }: LargerRetryEntry["size"] = {}): void {
     this.any = true;
     this.grownBytes = Math.max(this.grownBytes, memoryBytes);

@@ -19,6 +19,11 @@ import { rerunLimits } from "../limits.js";
 /** Hashes files that are too large for this machine. An entry is undefined if its file cannot be read. */
 export type HashFiles = (paths: readonly string[]) => Promise<readonly (FileStamp | undefined)[]>;
 
+/**
+ * The files as they are now. Add paths with `lookAtNamed` and `lookAt`, and call `hashDoubtful` before planning.
+ * `hashRest` and `hashOnWorkers` then hash the other files, for later comparisons. New hashes are also added to the
+ * run's `FileTable`.
+ */
 export class FileSurvey {
   /** The current version of each file. Undefined for a deleted file. */
   readonly present = new Map<string, FileVersion | undefined>();
@@ -74,8 +79,8 @@ export class FileSurvey {
   }
 
   /**
-   * Gives today's hashes to a version that a call saw before a `chmod` or `ln` during the calls. That version
-   * is gone, and without a hash it would be in doubt after the next `chmod`.
+   * A `chmod` or `ln` during the calls changes only a file's ctime. This copies today's hashes to the version that a
+   * call saw before that. Without a hash, that version would be in doubt after the next `chmod`.
    */
   hashEarlier(path: string, seen: FileStamp, callsStartMs: number): void {
     const now = this.present.get(path);
@@ -101,7 +106,7 @@ export class FileSurvey {
     return this.#namedPaths.has(path) || bytes <= rerunLimits.hashedObservedBytes;
   }
 
-  /** Hashes files locally, and samples those that are too large for that. Returns the named ones of those. */
+  /** Hashes files locally, and samples those that are too large. Returns the named files that still lack a hash. */
   async #hashSmall(paths: readonly string[], maySample: () => boolean): Promise<string[]> {
     const largePaths: string[] = [];
     for (const [at, path] of paths.entries()) {
@@ -109,7 +114,7 @@ export class FileSurvey {
       if (at % rerunLimits.filesPerTurn === 0) await nextTurn();
       if (this.#isHashedWhole(path) && this.#hashLocally(path)) continue;
       if (!hasHash(this.present.get(path) as FileStamp) && maySample())
-        this.#read(path, { isWhole: false });
+        this.#readAndHash(path, { isWhole: false });
       if (this.#namedPaths.has(path) && !this.present.get(path)?.sha256) largePaths.push(path);
     }
     return largePaths;
@@ -131,12 +136,12 @@ export class FileSurvey {
     if (version === undefined || version.sha256 !== undefined) return true;
     if (version.bytes > Math.min(rerunLimits.hashedFileBytes, this.#hashBytesLeft)) return false;
     this.#hashBytesLeft -= version.bytes;
-    this.#read(path, { isWhole: true });
+    this.#readAndHash(path, { isWhole: true });
     return true;
   }
 
   /** A file that is hashed whole is sampled too, since a later plan's budget may not reach it. */
-  #read(path: string, { isWhole }: { readonly isWhole: boolean }): void {
+  #readAndHash(path: string, { isWhole }: { readonly isWhole: boolean }): void {
     const version = this.present.get(path) as FileStamp;
     const isSmall = version.bytes <= sampledBytes;
     try {

@@ -33,7 +33,7 @@ export interface ReplacedEntry {
   readonly replacedAt: number;
 }
 
-/** Undefined in the lines of older releases. */
+/** The revision under which a result was computed. Undefined in the lines of older releases. */
 const originOf = ({ origin, revision }: DoneEntry): number | undefined => origin?.[0] ?? revision;
 
 /** Stores the latest entry of one kind for each call. */
@@ -64,6 +64,7 @@ class LatestEntries<Entry> {
   }
 }
 
+/** A snapshot of the journal. Get one from `read`, and look calls up with `entriesOf`. */
 export class JournalIndex {
   /** One more than the highest call number in the journal. */
   end = 0;

@@ -32,6 +32,7 @@ interface ReplacedResult extends ResultInfo {
   readonly entry: DoneEntry;
 }
 
+/** A replaced result is marked by the revision Infinity. */
 export const isReplaced = (result: ResultInfo): result is ReplacedResult =>
   result.revision === Number.POSITIVE_INFINITY;
 
@@ -42,12 +43,16 @@ export function deleteReplacedFiles({ replaced }: RunPaths): boolean {
   return paths.filter(cleanUpSync).length > 0;
 }
 
+/**
+ * The replaced results of one run. `read` finds them, a plan chooses from `byCall`, and `verify` checks its choice.
+ * During an update, the owner adds results with `keep`. `prune` frees space.
+ */
 export class ReplacedResults {
   readonly #run: StoredRun;
   readonly #packs: PackListing;
   /** By call number, the newest first. */
   readonly #byCall = new Map<number, ReplacedResult[]>();
-  /** The files in the folder that are not, or no longer, among those. */
+  /** The files in the folder that belong to no result in `#byCall`. `prune` deletes them. */
   readonly #strays = new Set<string>();
   /** How many more bytes and files may be kept. Undefined until it is first needed. */
   #room: { bytes: number; files: number } | undefined;
@@ -181,7 +186,7 @@ export class ReplacedResults {
       // The result was gone already, or the disk is full. The update matters more than this cache.
       return;
     }
-    this.#take(result, 1);
+    this.#chargeRoom(result, 1);
     while (versions.length > replacedLimits.versions || (this.#isOverfull && versions.length > 0))
       this.#delete(versions.pop() as ReplacedResult);
     this.#byCall.set(entry.i, versions);
@@ -216,17 +221,18 @@ export class ReplacedResults {
   }
 
   #delete(result: ReplacedResult): void {
-    this.#take(result, -1);
+    this.#chargeRoom(result, -1);
     for (const path of this.pathsOf(result)) cleanUpSync(path);
   }
 
-  #take(result: ReplacedResult, sign: 1 | -1): void {
+  /** Subtracts a result from the remaining room, or with the sign -1 gives its room back. */
+  #chargeRoom(result: ReplacedResult, sign: 1 | -1): void {
     if (this.#room === undefined) return;
     this.#room.bytes -= sign * Math.max(this.#bytesOf(result), replacedLimits.leastBytes);
     this.#room.files -= sign * this.pathsOf(result).length;
   }
 
-  /** The share is of what would be free without these results. */
+  /** Returns the room that is left. The results may use `freeShare` of what would be free without them. */
   #measureRoom(): { bytes: number; files: number } {
     const { freeShare, leastBytes } = replacedLimits;
     const disk = orElse(() => statfsSync(this.#run.paths.records), undefined);

@@ -78,6 +78,10 @@ export interface FileChecks {
 
 type ResultLookup = { readonly result?: StoredResult; readonly broken?: BrokenFile };
 
+/**
+ * Get one from `load`, which lists the files and reads the journal. `calls` and `callsAt` then return the state of
+ * calls. Each lookup tries `#findResultFast`, and then `#find`, which searches all four places.
+ */
 export class RunState {
   readonly storedRun: StoredRun;
   readonly journal: JournalIndex;

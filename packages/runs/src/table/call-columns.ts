@@ -9,7 +9,7 @@ import type { ResultRow } from "./row-types.js";
 export const callColumn = "call";
 const requiredColumns = ["status", "error", "seconds", "host"] as const;
 export const statusColumns = [...requiredColumns, "cpu_seconds", "peak_bytes"] as const;
-/** Users' inputs and results often have these names, and keep them. */
+/** The last columns. If an input or result has one of these names, it keeps it, and this column gets a prefix. */
 export const detailColumns = ["position", "seed", "seed31", "warnings"] as const;
 
 /** Names the detail columns of a table that has the given other columns. */

@@ -44,7 +44,7 @@ export class PythonValues {
     return this.#resultOf(await finishedCall(this.#state, position, true));
   }
 
-  /** Reads a result of a run that this process owns, which may be newer than the snapshot. */
+  /** Like `at`, for a result that may be newer than the snapshot, in a run that this process owns. */
   inFolder(folder: string, position: number, written: WrittenResult): ResultForPython {
     const result = { written, folder, place: "payload" } as const;
     return this.#resultOf({ id: position, at: position, result });

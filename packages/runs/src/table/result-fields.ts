@@ -14,6 +14,7 @@ export interface TableField extends Field {
   readonly isUnshown?: boolean;
 }
 
+/** Merges a result's stored fields with Python's notes, which mark floats and add converted or unshown values. */
 export function resultFields({ fields, notes }: StoredFields): readonly TableField[] {
   const markedFields = fields.map((field) => {
     const { value } = field;

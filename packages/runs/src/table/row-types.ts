@@ -1,5 +1,8 @@
 // The row types of a results table, inferred from the types of a map. They mirror the runtime rules in
 // container/fields.ts and column-names.ts.
+//
+// Start at `MapFields`. The private types after it compute a union of `Column`s for the inputs and for the result, and
+// turn those into the fields of a row.
 
 /** The columns that every row of a results table has. Inputs and scalar results are additional fields. */
 export interface ResultRow {

@@ -18,6 +18,7 @@ export async function finishedCall(
   at: number,
   isPython = false,
 ): Promise<CallState> {
+  // Every file was modified after the time -1, so its checksum is always verified.
   const [call] = (await state.callsAt([at], { checksSinceMs: -1 })) as [CallState];
   if (call.result !== undefined) return call;
   const { id, failure, broken } = call;

@@ -76,6 +76,7 @@ const isSmall = (value: unknown): boolean =>
     ? value.length <= resultLimits.keptChars
     : value === null || toScalar(value) !== undefined;
 
+/** Whether a result is a `.msgpack` or `.pickle` file, and not HDF5. */
 const isObject = ({ written }: StoredResult): boolean => written.shapes === undefined;
 
 type ColumnIndexes = ReadonlyMap<string, number>;
@@ -88,6 +89,7 @@ export interface ColumnSource {
   readonly isExtra: boolean;
 }
 
+/** Get one from `survey`, the first pass, which sets the columns. `read` is the second pass, and yields the rows. */
 export class TableRows {
   columns: readonly string[] = [];
   /** There were more fields than a table may have. */
@@ -104,9 +106,9 @@ export class TableRows {
   largestFirstOutput = 0;
   readonly #state: RunState;
   readonly #inputsAt: InputFields;
-  /** The position of each field's column, by its key. */
-  #inputs: ColumnIndexes = new Map();
-  #results: ColumnIndexes = new Map();
+  /** The index of each field's column, by its `fieldKey`. Column 0 is `call`. */
+  #inputColumnIndexes: ColumnIndexes = new Map();
+  #resultColumnIndexes: ColumnIndexes = new Map();
 
   readonly #calls: readonly CallState[] | undefined;
   /** The fields cached from the first pass, by position. Only small scalar values are kept. */
@@ -156,8 +158,8 @@ export class TableRows {
       .filter((field) => !resultColumnFields.includes(field))
       .map(({ name }) => name);
     table.partlyShown = resultColumnFields.filter(({ blank }) => blank).map(({ name }) => name);
-    table.#inputs = new Map(inputPaths.map((path, k) => [fieldKey(path), 1 + k]));
-    table.#results = new Map(
+    table.#inputColumnIndexes = new Map(inputPaths.map((path, k) => [fieldKey(path), 1 + k]));
+    table.#resultColumnIndexes = new Map(
       resultColumnFields.map(({ path }, k) => [fieldKey(path), 1 + inputPaths.length + k]),
     );
     const resultNames = resultColumnFields.map(({ name }) => name);
@@ -216,7 +218,7 @@ export class TableRows {
   #cachedFieldsAt(at: number): TableField[] | undefined {
     const cached = this.#cached.get(at);
     const isNeeded = (one: CachedField) =>
-      "isOmitted" in one && this.#results.has(fieldKey(one.path));
+      "isOmitted" in one && this.#resultColumnIndexes.has(fieldKey(one.path));
     return cached?.some(isNeeded) ? undefined : cached?.filter((one) => "value" in one);
   }
 
@@ -229,15 +231,15 @@ export class TableRows {
   }
 
   get inputColumns(): readonly string[] {
-    return this.columns.slice(1, 1 + this.#inputs.size);
+    return this.columns.slice(1, 1 + this.#inputColumnIndexes.size);
   }
 
   get resultColumns(): readonly string[] {
-    return this.columns.slice(1 + this.#inputs.size, this.#statusIndex);
+    return this.columns.slice(1 + this.#inputColumnIndexes.size, this.#statusIndex);
   }
 
   get #statusIndex(): number {
-    return 1 + this.#inputs.size + this.#results.size;
+    return 1 + this.#inputColumnIndexes.size + this.#resultColumnIndexes.size;
   }
 
   /** Whether a field of the arguments was given once for all calls. */
@@ -247,7 +249,7 @@ export class TableRows {
 
   /** Whether an output has one element in every call. */
   isSingle(output: string): boolean {
-    return this.#results.has(fieldKey([output]));
+    return this.#resultColumnIndexes.has(fieldKey([output]));
   }
 
   async *#batches(): AsyncGenerator<CallState[]> {
@@ -281,7 +283,9 @@ export class TableRows {
 
   /** Returns a call's result if its row is likely to need the file. */
   #resultToRead({ at, result }: CallState): StoredResult | undefined {
-    return this.#results.size > 0 && !this.#cached.has(at as number) ? result : undefined;
+    return this.#resultColumnIndexes.size > 0 && !this.#cached.has(at as number)
+      ? result
+      : undefined;
   }
 
   async #buildRow(call: CallState, isExact: boolean, content?: Buffer): Promise<unknown[]> {
@@ -294,7 +298,7 @@ export class TableRows {
       }
     };
     cells[0] = id;
-    fillCells(this.#inputsAt(at as number), this.#inputs);
+    fillCells(this.#inputsAt(at as number), this.#inputColumnIndexes);
     const finishRow = (status: ResultRow["status"], error: string | null = null) => [
       ...cells,
       ...callCells(this.#state.storedRun.run, call, status, error),
@@ -315,11 +319,11 @@ export class TableRows {
       // A call that has returned None has no fields.
       fillCells(
         fields.length > 0 ? visibleFields : [{ path: ["result_0"], value: null }],
-        this.#results,
+        this.#resultColumnIndexes,
       );
       return finishRow("done");
     } catch (error) {
-      // If the file is damaged, the container may still have a good copy.
+      // If the file is damaged, the container may still have a good copy. The time -1 forces a checksum.
       const [verifiedCall] = await this.#state.callsAt([at as number], { checksSinceMs: -1 });
       if (verifiedCall?.result?.place === "container" && result.place !== "container") {
         return this.#buildRow(verifiedCall, isExact);

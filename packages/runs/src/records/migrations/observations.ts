@@ -56,6 +56,7 @@ function commonEntries({ modules = [], environment }: EarlierLine): Dependency[]
   ];
 }
 
+/** Converts all old lines of a run at once, because the meaning of one line depends on the others. */
 export function convertLines(lines: readonly EarlierLine[], resultCount: number): AttemptLine[] {
   // Those releases took a file that changed during its call for an output if that happened to most calls.
   const touchingCalls = new Set(

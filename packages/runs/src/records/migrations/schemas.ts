@@ -3,6 +3,10 @@
 //
 // Schema 3 added the observations of workers, and schema 4 is the same with results in packs. Schema 5 has
 // the dependencies of `core/dependency.ts`; `observations.ts` converts the others.
+//
+// Two terms differ here: an "older" run has schema 1 or 2 (`isOlderRun`), and an "earlier" revision was planned under
+// any schema below the current one (`lastEarlierRevision`). The functions about schemas come first. Each of the rest
+// handles one record or default that has changed.
 import { basename, resolve } from "node:path";
 import { boundArgument, formerCodeHash } from "@acme/serialize";
 import type { Acceptance } from "../../core/dependency.js";
