@@ -1,5 +1,5 @@
-// Prepares all that a job-queue cluster needs before it submits workers: its directory, the job script, a
-// scheduler that the nodes can reach, and a watchdog that cancels the jobs if this process dies.
+// `setUpCluster` prepares all that a job-queue cluster needs before it submits workers: its directory, the job
+// script, a scheduler that the nodes can reach, and a watchdog that cancels the jobs if this process dies.
 //
 // The scheduler runs in this process, in a job of its own, or already elsewhere. The cluster of a detached
 // run must outlive this process, so it has no watchdog, and only the run's coordinator starts a scheduler.

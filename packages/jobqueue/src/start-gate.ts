@@ -9,6 +9,7 @@ import { getDetachedRun } from "./scheduler/own-directory.js";
 /** SLURM gives these reasons only for jobs whose time has come and whose dependencies are met. */
 const nodeWaitReasons = /^(?:Priority|Resources)\b/;
 
+/** Closed until a job is seen to have met the conditions, and then open for good. */
 export class StartGate {
   /** The job script without the conditions. */
   readonly laterScript: string;

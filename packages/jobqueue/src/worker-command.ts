@@ -1,5 +1,6 @@
-// Builds the job script commands that start the workers. They use absolute paths, since Node and acme may
-// not be on a compute node's PATH. They contain no secrets, since any user can read command lines.
+// Builds the job script commands that start the workers: `workerCommand` for acme's, and `pythonCommand` for any
+// Dask workers beside them. They use absolute paths, since Node and acme may not be on a compute node's PATH. They
+// contain no secrets, since any user can read command lines.
 import { join } from "node:path";
 import { daskEnvironment, pythonFolderEnvironment } from "@acme/credentials";
 import { pythonWorkerPrefix } from "@acme/protocol";

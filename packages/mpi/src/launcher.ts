@@ -1,5 +1,7 @@
-// Detects which MPI launcher started this process, with its rank and the number of ranks. It reads only
-// environment variables, so it works without an MPI library.
+// `readLauncher` detects which MPI launcher started this process, with its rank and the number of ranks. It reads
+// only environment variables, so it works without an MPI library. `withoutLauncher` removes those variables, so
+// that this process can start a launcher of its own.
+
 /** The information that a launcher gives to each of its processes. */
 export interface Launcher {
   /**

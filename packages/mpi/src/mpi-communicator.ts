@@ -33,6 +33,7 @@ const arrayKinds: readonly (readonly [new (buffer: ArrayBuffer) => NumericArray,
   [BigInt64Array, "INT64"],
   [BigUint64Array, "UINT64"],
 ];
+/** The kind of any other value, which is serialized with `node:v8`. */
 const encodedKind = arrayKinds.length;
 /** Marks an error message that is sent in place of an unserializable value, so that the receivers do not hang. */
 const errorKind = encodedKind + 1;
@@ -55,6 +56,10 @@ export interface MpiProcess {
   readonly watch: WaitObserver;
 }
 
+/**
+ * Wraps one `MPI_Comm` in a member's MPI thread. Each call gets its own from `subgroup()`, which is released with
+ * `free()` once all members have finished. `finalize()` ends this process's use of MPI.
+ */
 export class MpiCommunicator implements Communicator {
   readonly rank: number;
   readonly size: number;
@@ -286,6 +291,7 @@ export class MpiCommunicator implements Communicator {
       sendBytes(this.#announcement, this.#announcement.byteLength),
     );
     this.#transferInChunks(operation, packed.bytes, sendBytes);
+    // `unpack` throws the same error here that the receiver gets.
     if (packed.kind === errorKind) unpack(packed);
   }
 
@@ -322,6 +328,7 @@ export class MpiCommunicator implements Communicator {
   /** Runs a built-in reduction. A number is treated as an array of length 1. */
   #combine<T>(operation: string, value: T, reduction: string, combine: Combine): T {
     const input = (typeof value === "number" ? Float64Array.of(value) : value) as NumericArray;
+    // A plain number has the kind -1, so that it does not match a Float64Array of length 1 on another member.
     const kind = typeof value === "number" ? -1 : arrayKindIndex(input);
     this.#assertSameArguments(operation, [kind, input.length, reduction]);
     const isFloat = input instanceof Float64Array || input instanceof Float32Array;

@@ -3,7 +3,7 @@
 // refers to. This file has the types. `outline.py` and `outlineModule` make outlines, and `hasSameMeaning` compares
 // them.
 
-/** What else than its behaviour code may learn of a function or module. */
+/** What code can read of a function or module without running it: its type hints, docstrings or source text. */
 export type CodeAspect = "types" | "docs" | "text";
 
 /** One top-level statement, or one name that a statement imports or exports. Empty fields may be missing. */
@@ -26,10 +26,10 @@ export interface CodePart {
   readonly typeNames?: readonly string[];
   /** The functions and modules that it uses as values, rather than to call them or take an attribute. */
   readonly passed?: readonly string[];
-  /** The modules whose names it goes through, or takes in with `*`. */
+  /** The modules whose names it enumerates (`listed`), and those that it imports with `*` (`stars`). */
   readonly listed?: readonly ModuleName[];
   readonly stars?: readonly ModuleName[];
-  /** Whether only its body goes through them. What a compiler such as Numba runs in its place cannot. */
+  /** Whether only its function body enumerates the `listed` modules. Code compiled by Numba, say, cannot do that. */
   readonly listsWhenRun?: boolean;
   /** The modules in which it looks up computed names, and regular expressions for those. */
   readonly lookups?: readonly (readonly [module: ModuleName, pattern: string])[];
@@ -37,7 +37,7 @@ export interface CodePart {
   readonly loadsModules?: boolean;
   /** The values that it turns into text, which for a JavaScript function is its source. */
   readonly printed?: readonly string[];
-  /** What it reads of all modules. */
+  /** The aspects that it may read of any module. */
   readonly reads?: readonly CodeAspect[];
 }
 

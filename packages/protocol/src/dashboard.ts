@@ -1,6 +1,7 @@
 // Types of the JSON responses that the scheduler's HTTP server sends to the dashboard, and of the recording
-// embedded in a standalone report. The page can draw them without further lookups. The scheduler limits the
-// length of each list, and reports how much it omitted.
+// embedded in a standalone report. The page can draw them without further lookups. The scheduler limits the length
+// of each list, and reports how much it omitted. `Status` is the main response. Each of the others is followed by
+// the types of its parts, and two helpers for standalone pages come last.
 import type { CallDetails, FailedCall, MapStatus } from "./dashboard-maps.js";
 
 export {
@@ -256,6 +257,7 @@ const barsPerPart = 1024;
 /** A fixed number of bars, stored as one column per field in a buffer that is sent unchanged. */
 export class BarColumns {
   static readonly capacity = barsPerPart;
+  // A bar takes 33 bytes: 8 for `startMs`, 1 for `kind`, and 4 for each of the other six fields.
   static readonly bytes = barsPerPart * 33;
   readonly startMs: Float64Array;
   readonly durationMs: Float32Array;

@@ -1,6 +1,10 @@
-// Dask's message framing for byte streams and WebSockets, as in `distributed.comm.tcp` and
-// `distributed.comm.ws`. The stream parser accepts chunks of any size. Its frames never share memory with a
-// chunk, so receive buffers may be reused.
+// Dask's message framing, as in `distributed.comm.tcp` and `distributed.comm.ws`. A message is a list of frames. On
+// byte streams, `frameHeader` is for sending and `FrameParser` for receiving; on WebSockets, `wsFrameCount` and
+// `WsFrameAssembler`. A stream header consists of 8-byte "words": the size of Dask's first read, the number of
+// frames, and the length of each.
+//
+// The stream parser accepts chunks of any size. Its frames never share memory with a chunk, so receive buffers may
+// be reused.
 import { assert, LimitError, WireFormatError } from "./errors.js";
 import { smallFrameBytes, type WireLimits, wireLimits } from "./limits.js";
 
@@ -79,6 +83,7 @@ export class FrameParser {
   #messageBytes = 0;
   #lengths: number[] = [];
   #frames: Uint8Array[] = [];
+  /** The buffer being filled, for one large frame or several small ones. Undefined while reading a header. */
   #run: Uint8Array | undefined;
   #runFilled = 0;
   #runFrameCount = 0;
@@ -135,6 +140,7 @@ export class FrameParser {
     throw new WireFormatError("the connection ended inside a message");
   }
 
+  /** Runs `work`. If it throws, the parser stays marked as failed and accepts no more bytes. */
   #guard(work: () => void): void {
     assert(!this.#failed, "bytes pushed after the stream was found broken");
     this.#failed = true;

@@ -1,6 +1,6 @@
-// Converts Dask's task keys to canonical strings that can be used as Map keys. Dask's keys are strings,
-// bytes, numbers or nested tuples, compared with Python's equality (1 == 1.0 == True). Also implements
-// `dask.utils.key_split`.
+// `taskKey` converts Dask's task keys to canonical strings that can be used as Map keys, and `wireKey` converts
+// them back. Dask's keys are strings, bytes, numbers or nested tuples, compared with Python's equality (1 == 1.0 ==
+// True). `keySplit`, at the end, implements `dask.utils.key_split`.
 import { assert, LimitError, WireFormatError } from "./errors.js";
 import { keyDepthMax } from "./limits.js";
 import { WholeFloat } from "./special-values.js";
@@ -65,6 +65,7 @@ export function ownKey(key: TaskKey): TaskKey {
   return Number.isNaN(copy.charCodeAt(0)) ? key : (copy as TaskKey);
 }
 
+/** Writes a tag before each value, and the length of strings and bytes: `["x", 0]` becomes `(s1:xn0;)`. */
 function toCanonical(wire: unknown, depth: number): string {
   switch (typeof wire) {
     case "string":

@@ -14,6 +14,7 @@ export interface CallsOfKey {
   readonly attempt: number;
 }
 
+/** Captures the first call, the number of further calls and the attempt: `…-40+9-try2` is ten calls, on attempt 2. */
 const callsPattern = /-map[0-9a-f]{32}-(?:python-\d+-)?(\d+)(?:\+(\d+)(?:s\d+)?)?(?:-try(\d+))?$/;
 
 /** Reads the calls from the key of a map task. Returns undefined for other keys. */

@@ -1,5 +1,7 @@
-// Decodes untrusted msgpack in one pass. Declared lengths are checked against the actual bytes, so memory
-// use is proportional to the input. Callers supply the interpretation of tagged maps.
+// Decodes untrusted msgpack in one pass. `unpackDocument` reads a whole document, and `scanForInteger` a single
+// field. Declared lengths are checked against the actual bytes, so memory use is proportional to the input. Callers
+// supply the interpretation of tagged maps. The hexadecimal "tokens" are the type bytes of the msgpack
+// specification.
 import { LimitError, WireFormatError } from "./errors.js";
 import { wireLimits } from "./limits.js";
 import { WholeFloat } from "./special-values.js";
@@ -59,6 +61,7 @@ const stringCache = new Array<string>(1024).fill("");
 const fromCodes = String.fromCharCode;
 /** The sizes of float32, float64, uint8 to uint64, and int8 to int64. */
 const numberBytes = [4, 8, 1, 2, 4, 8, 1, 2, 4, 8];
+/** Strings up to this length are checked for being ASCII, so that `latin1Slice` can decode them. */
 const asciiLoopMax = 256;
 
 declare const Buffer: { readonly prototype: LatinSlicer } | undefined;
@@ -77,6 +80,7 @@ class Reader {
   #at = 0;
   #valuesLeft: number;
   #containersLeft = wireLimits.containersPerDocument;
+  /** Whether any string began with two underscores (0x5f). If none did, there are no tagged maps to look for. */
   sawTag = false;
 
   constructor(bytes: Uint8Array, keepsFloats: boolean) {
@@ -206,7 +210,7 @@ class Reader {
     }
   }
 
-  /** Skips `readCount` bytes, and returns the offset of the first. */
+  /** Skips `count` bytes, and returns the offset of the first. */
   #advance(count: number): number {
     const start = this.#at;
     this.#at += count;

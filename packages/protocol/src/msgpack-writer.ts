@@ -1,6 +1,6 @@
-// Encodes the msgpack types that Dask's peers read: nil, booleans, numbers, strings, bytes, arrays and
-// maps. One pass validates and writes. Other values are rejected with their path, unless the caller
-// supplies a placeholder, as it does for payloads.
+// `packDocument` encodes the msgpack types that Dask's peers read: nil, booleans, numbers, strings, bytes, arrays
+// and maps. One pass validates and writes. Other values are rejected with their path, unless the caller supplies a
+// placeholder, as it does for payloads. The hexadecimal constants are the type bytes of the msgpack specification.
 import { LimitError, WireFormatError } from "./errors.js";
 import { scratchBytesMax, wireLimits } from "./limits.js";
 import { LongValue, type PackedPart, WholeFloat } from "./special-values.js";

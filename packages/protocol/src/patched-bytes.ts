@@ -1,5 +1,6 @@
-// Delta compression for many similar byte strings, such as the run specs of one map. A few strings are
-// stored in full, and the others as patches against them.
+// Delta compression for many similar byte strings, such as the run specs of one map. A few strings are stored in
+// full, and the others as patches against them. `patchBytes` compresses a list of strings, and `patchedBytes` reads
+// one of them back.
 import { assert } from "./errors.js";
 
 /** Byte strings in one buffer. Some are stored as patches against another string of the same length. */
@@ -125,7 +126,7 @@ class Packer {
     for (let i = 0; i < changedBytes; i++) to[this.size++] = this.#input[start + i] as number;
   }
 
-  /** Counts the equal bytes starting at `input`. */
+  /** Counts the equal bytes starting at offset `from` of the two strings. */
   #countEqual(base: number, start: number, from: number, length: number): number {
     const view = this.#view;
     let at = from;

@@ -1,7 +1,9 @@
-// Message payloads, each a header and raw frames, like Dask's Serialized and ToPickle
-// (`distributed.protocol.serialize`). They keep the received bytes, so forwarding needs no decoding. This
-// file unpacks only the structure described by the header; pickles, arrays and user values are decoded
-// elsewhere.
+// A payload is serialized data inside a message: a header and raw frames. The two kinds, `Serialized` and
+// `Pickled`, are like Dask's Serialized and ToPickle (`distributed.protocol.serialize`). They keep the received
+// bytes, so forwarding needs no decoding.
+//
+// `openPayload` unpacks only the structure described by the header; pickles, arrays and user values are decoded
+// elsewhere. The functions at the end pack an error into a payload's header.
 import { totalBytes } from "@acme/runtime/values";
 import { isAcmeError, UnserializableError, WireFormatError } from "./errors.js";
 import { wireLimits } from "./limits.js";

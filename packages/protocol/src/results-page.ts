@@ -1,5 +1,6 @@
-// Types of the JSON data that is built from a run folder and embedded in its results report. The report
-// builder limits its size, and lists any omissions in `notes`.
+// Types of the JSON data that is built from a run folder and embedded in its results report. The report builder
+// limits its size, and lists any omissions in `notes`. `ResultsPage` is the root, and the other types are its
+// parts.
 
 /** A table cell. Arrays and objects are JSON text, and non-finite numbers are strings such as `"NaN"`. */
 export type Cell = string | number | boolean | null;
@@ -73,7 +74,7 @@ export interface Search {
   readonly count: number;
   /** These have one value for each of `candidates`, which is null if it does not set the parameter. */
   readonly parameters: readonly PageColumn[];
-  /** The one that decides comes first. `column` has the scores of single fits. */
+  /** The metric that selects the best candidate comes first. `column` has the scores of single fits. */
   readonly metrics: readonly { readonly name: string; readonly column: string }[];
   readonly candidates: readonly Candidate[];
   /** The search's `best_index_`, or the reason why it is not known. */

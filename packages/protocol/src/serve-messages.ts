@@ -1,5 +1,8 @@
-// The JSON lines of `acme serve`, through which Python makes maps and reads runs.
+// Python runs maps and reads runs through a Node process, `acme serve`, with which it exchanges JSON lines. This
+// file has their types: `ServeRequest` and `ServeEvent` at the end, preceded by their parts.
 // docs/reference/serve.md describes them for the authors of other front ends.
+//
+// The "kernel" is the user's Python process. A "growing map" is one to which calls are submitted while it runs.
 
 /** A function that Python has pickled, together with the arguments of its calls. */
 export interface PickledFunction {

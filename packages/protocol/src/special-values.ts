@@ -1,5 +1,5 @@
-// Message values that plain JavaScript cannot express: floats that are whole numbers, and long lists and
-// maps that are generated lazily during encoding.
+// Message values that plain JavaScript cannot express: `WholeFloat`, a whole number that Python must read as a
+// float, and `LongValue`, a long list or map that is generated lazily during encoding.
 
 /**
  * A number that is written as a float although it is whole.

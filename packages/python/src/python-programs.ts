@@ -1,5 +1,10 @@
 // Loads the Python programs in `texts/`, and embeds them in pickles and expressions, so that they can run
-// in any Python process without being installed.
+// in any Python process without being installed. Which function to use:
+//
+// - `pythonArguments` starts one of acme's own Python processes, which imports the programs from their files.
+// - `runRequest` makes a Dask worker call a program's function once.
+// - `programFunction` refers to such a function from inside any pickle.
+// - `sourceCall` makes a Dask worker load a user's function.
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";

@@ -1,5 +1,7 @@
-// Supports Dask's P2P shuffles: builds the request that has a Python worker plan a shuffle, parses its
-// answer, and provides the worker plugin. The shuffle's spec stays pickled.
+// In a Dask P2P shuffle, workers send each other parts of a data frame or array. The scheduler must assign the
+// output partitions to workers, but the shuffle's spec is a pickle, so it has a Python worker plan that.
+// `layoutFields` builds the request, and `readLayout` parses the answer. `standardWorkerPlugins` provides the
+// plugin that workers need for shuffles.
 import {
   decodeMessage,
   encodeMessage,

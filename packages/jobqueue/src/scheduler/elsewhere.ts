@@ -1,5 +1,5 @@
-// Uses a scheduler that was started separately. It is found by address or cluster name, monitored, and left
-// running when the cluster closes.
+// Lets a cluster use a scheduler that was started separately. `resolveAccess` finds its address and credentials,
+// and `connectExternalScheduler` starts monitoring it. The scheduler is left running when the cluster closes.
 
 import { randomBytes } from "node:crypto";
 import { existsSync, statSync } from "node:fs";
@@ -9,6 +9,7 @@ import { SchedulerAwayError } from "../errors.js";
 import type { SchedulerHandle } from "./scheduler-option.js";
 import { SchedulerWatch } from "./scheduler-watch.js";
 
+/** `contact` is a cluster name, a cluster directory or a scheduler file. */
 export type ExternalScheduler = { readonly address: string } | { readonly contact: string };
 
 /** @throws NoCredentialsError, ContactFileError; the errors of `openClusterDirectory` */

@@ -1,6 +1,8 @@
-// Runs the scheduler in its own batch job, and finds it through the contact file that it writes to the
-// cluster directory. The file is ignored if it comes from another job, predates a requeue, or names a
-// scheduler that does not answer.
+// Runs a cluster's scheduler in its own batch job, so that it can outlive this process. `startSchedulerJob` submits
+// a new job, and `connectSchedulerJob` attaches to a running one. Both return a `JobScheduler`.
+//
+// The scheduler is found through the contact file that it writes to the cluster directory. The file is ignored if
+// it comes from another job, predates a requeue, or names a scheduler that does not answer.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Security } from "@acme/comm";
@@ -94,6 +96,10 @@ async function findByTag({
   return statuses.find(({ comment, state }) => comment === tag && state !== "ended")?.ref;
 }
 
+/**
+ * Waits until the job's scheduler answers. Reads the contact file often and polls the queue less often, to notice a
+ * job that has ended or can never run.
+ */
 async function waitForScheduler(parts: SchedulerJobParts, ref: JobRef): Promise<SchedulerWatch> {
   const { directory, security, startMs = defaultStartMs, onWaiting } = parts;
   const poll = new QueuePoll(parts.driver, parts.commands);
@@ -153,6 +159,7 @@ function readContactIn(directory: ClusterDirectory): Contact | null {
   return orElse(() => directory.contact(), null);
 }
 
+/** Returns a watch, not yet started, if the contact file is this job's and its scheduler answers. Otherwise null. */
 async function verifyContact(
   contact: Contact | null,
   ref: JobRef,

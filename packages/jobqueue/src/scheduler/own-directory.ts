@@ -1,5 +1,6 @@
-// Creates or opens the directory of a job-queue cluster. It is temporary, unless the scheduler runs in a
-// job or the cluster belongs to a detached run.
+// `createOwnedDirectory` creates or opens the directory of a job-queue cluster, which holds its credentials and its
+// scheduler's contact file. It is temporary, unless the scheduler runs in a job or the cluster belongs to a
+// detached run.
 
 import { randomBytes } from "node:crypto";
 import type { Security } from "@acme/comm";

@@ -33,6 +33,10 @@ export interface NextScheduler {
   waitForScheduler(ref: JobRef): Promise<SchedulerWatch>;
 }
 
+/**
+ * Created for a scheduler that already answers, and from then on monitors and replaces it. `close()` shuts it down
+ * and cancels its job; `release()` leaves it running. `ended` resolves if it is lost without a replacement.
+ */
 export class JobScheduler implements SchedulerHandle {
   readonly place = "job";
   readonly dashboardLink = null;
@@ -106,7 +110,7 @@ export class JobScheduler implements SchedulerHandle {
     const { signal } = this.#stopped;
     while (this.next !== null) {
       try {
-        const remainingMs = await this.#msUntilNext();
+        const remainingMs = await this.#msUntilReplacement();
         const pauseMs = Math.min(remainingMs ?? recheckMs, recheckMs);
         if (pauseMs > 0) await sleep(pauseMs, undefined, { signal, ref: false });
         else await this.#replaceScheduler(this.next);
@@ -122,7 +126,7 @@ export class JobScheduler implements SchedulerHandle {
   }
 
   /** Returns the time until a replacement should be submitted, or null if no time limit is known. */
-  async #msUntilNext(): Promise<number | null> {
+  async #msUntilReplacement(): Promise<number | null> {
     const status = await this.#poll.queryOne(this.#instance.ref);
     if (status === null || status === "silent" || status.startMs === null) return null;
     const limitMs = this.next?.job.walltimeMs ?? null;

@@ -25,6 +25,7 @@ export type SchedulerOption =
   | { readonly address: string }
   | { readonly contact: string };
 
+/** A cluster's hold on its running scheduler. own-scheduler.ts, scheduler-of-jobs.ts and elsewhere.ts implement it. */
 export interface SchedulerHandle {
   readonly place: "process" | "job" | "elsewhere";
   readonly address: string;

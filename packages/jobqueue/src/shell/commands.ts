@@ -1,5 +1,6 @@
-// Runs batch system commands without a shell, with a timeout and with limits on their concurrency and rate.
-// The rate is reduced while the batch system is busy.
+// `Commands` runs batch system commands such as `sbatch` and `squeue`, without a shell and with a timeout. All
+// users of a site share its controller, so the concurrency and rate of commands are limited, and the rate is
+// reduced while the batch system is busy.
 
 import { mkdtemp, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -60,6 +61,7 @@ export class Commands implements CommandRunner {
   }
 }
 
+/** Runs a command. If it has a `file`, writes that text to a temporary file and appends the path to the arguments. */
 async function execute(command: Command, timeout: number): Promise<string> {
   if (command.file === undefined) return spawnCommand(command, timeout);
   const folder = await mkdtemp(join(tmpdir(), "acme-job-"));
@@ -72,6 +74,7 @@ async function execute(command: Command, timeout: number): Promise<string> {
   }
 }
 
+/** Runs the process. If the batch system refuses the command, `onRefusal` may supply another one to run instead. */
 async function spawnCommand(command: Command, timeout: number): Promise<string> {
   const { argv, stdin, forgives } = command;
   const [file = "", ...args] = argv;
@@ -121,6 +124,7 @@ async function spawnCommand(command: Command, timeout: number): Promise<string> 
   });
 }
 
+/** Whether every line of a failed command's error output matches `forgives`, the pattern of harmless errors. */
 function isIgnorableError(stderr: string, forgives: RegExp | undefined): boolean {
   const lines = stderr.split("\n").filter((line) => line.trim() !== "");
   if (forgives === undefined) return false;

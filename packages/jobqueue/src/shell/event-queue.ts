@@ -1,5 +1,5 @@
 // A bounded queue of cluster events for one reader. A reader that falls behind loses the oldest events, and
-// receives a `missedCount` event with their count.
+// receives a `missed` event with their count.
 import type { JobReport, Notification } from "../core/index.js";
 import { shellLimits } from "./limits.js";
 

@@ -40,6 +40,7 @@ async function resolveLogPath(path: string): Promise<string> {
  *
  * @param logsFolder - the folder with one log folder per cluster
  * @param clustersFolder - the folder with the directories of existing clusters
+ * @param olderThanMs - a time in epoch milliseconds; folders last modified before it are removed
  */
 export function removeOldLogs(
   logsFolder: string,

@@ -1,5 +1,5 @@
-// Selects the driver for the variant of a batch system that is installed here, and applies the site's
-// options.
+// Adapts a batch system's driver to this machine, in two steps. `localDriver` selects the variant ("dialect") of
+// the batch system that is installed here, and `siteDriver` then applies the site's options.
 import { withAccountAdvice } from "../drivers/account-advice.js";
 import type { BatchDriver, SiteArguments } from "../drivers/driver.js";
 import { withJobOpenedLogs } from "../drivers/own-logs.js";

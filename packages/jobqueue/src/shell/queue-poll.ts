@@ -86,6 +86,7 @@ export class QueuePoll {
     return statuses;
   }
 
+  /** Returns the query to try before the fallback: the driver's `narrower` one if the installed version needs it. */
   async #initialMethod(): Promise<Poll> {
     const { narrower } = this.#driver;
     if (narrower === undefined) return this.#driver;

@@ -57,6 +57,7 @@ export interface ReconcilerOptions {
   /** Whether the scheduler runs in this process. */
   readonly hostsScheduler: boolean;
   readonly watchdog: JobWatch;
+  /** Set if the cluster belongs to a detached run. */
   readonly kept?: DetachedSetup | undefined;
   readonly limits: Partial<ReconcileLimits>;
   readonly onChanged: (report: JobReport) => void;
@@ -77,6 +78,11 @@ function classifyFailure(error: unknown): SubmitFailure {
 
 const nowMs = (): number => performance.timeOrigin + performance.now();
 
+/**
+ * Each cluster has one. Its public methods mostly post an event to the core, and `#applyOutbox` dispatches the
+ * core's actions to the private methods that follow it. It runs from construction until `stop()`, which rejects
+ * pending requests and cancels no jobs.
+ */
 export class Reconciler {
   readonly #options: ReconcilerOptions;
   readonly #state: ReconcileState;
@@ -163,7 +169,7 @@ export class Reconciler {
     if (!this.#stopped) this.#loop.post({ type: "adapt", rules });
   }
 
-  /** From now on the jobs belong to one map. */
+  /** Tells the core that from now on the jobs serve a single map. */
   serveMap(): void {
     if (!this.#stopped) this.#loop.post({ type: "serve-map" });
   }
@@ -307,6 +313,7 @@ export class Reconciler {
     }
   }
 
+  /** Asks the scheduler how many Node and Python workers would finish the current work in `targetDurationMs`. */
   async #requestTarget(targetDurationMs: number): Promise<void> {
     const { feed, job } = this.#options;
     const jobs = view.refs(this.#state).map(slotName);
@@ -323,6 +330,7 @@ export class Reconciler {
     this.#loop.post({ type: "wished", workers, pythonWorkers });
   }
 
+  /** Asks the scheduler which `n` workers it can best spare. */
   async #requestRetireChoice(n: number): Promise<void> {
     const jobs = view.refs(this.#state).map(slotName);
     const workers = await this.#options.feed

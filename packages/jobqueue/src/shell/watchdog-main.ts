@@ -1,5 +1,7 @@
-// The entry script of the watchdog process. It waits until its client has exited, and then cancels all of
-// the client's remaining jobs.
+// The entry script of the watchdog process, which keeps jobs from outliving the program that submitted them (the
+// "client"). It reads the messages of watchdog.ts from stdin until the pipe closes, and then cancels all of the
+// client's remaining jobs. For a detached cluster, it does so only once the scheduler is lost. The script's
+// top-level code starts at `const clientState`.
 
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -17,6 +19,7 @@ import { localDriver, siteDriver } from "./local-driver.js";
 import { QueuePoll } from "./queue-poll.js";
 import type { DetachedCluster, WatchdogLine } from "./watchdog.js";
 
+/** What the client has reported so far. */
 class ClientState {
   driver: BatchDriver | undefined;
   tag = "";
@@ -24,6 +27,7 @@ class ClientState {
   pendingSubmissions = 0;
   /** If nothing was submitted, the queue is not polled, since there may not even be a batch system. */
   hasSubmitted = false;
+  /** Whether the client has reported that all its jobs have ended, so that no cleanup is needed. */
   hasEnded = false;
   folder: string | null = null;
   detached: DetachedCluster | null = null;

@@ -42,6 +42,11 @@ export type JobWatch = Pick<
 const entry = new URL("./watchdog-main.js", import.meta.url);
 entry.pathname = entry.pathname.replace(/\/src\/shell\/([^/]+)$/, "/dist/bundle/$1");
 
+/**
+ * Constructing one starts the process (watchdog-main.ts). Call `submitting()` before each submission and
+ * `submitted()` after it, so that the watchdog also expects jobs whose ids are not yet known. Finish with one of
+ * `detach()`, `dismiss()` and `takeOver()`.
+ */
 export class Watchdog {
   readonly #child: ChildProcess;
 

@@ -13,6 +13,7 @@ interface RetireOptions {
   readonly orphanResults: OrphanResultPolicy;
 }
 
+/** The tasks that a job started under an earlier scheduler. */
 export interface StartedTasks {
   readonly job: string;
   readonly started: readonly string[];
@@ -21,7 +22,9 @@ export interface StartedTasks {
 export class WorkerFeed {
   readonly #pool: RpcPool;
   readonly #address: () => string;
+  /** The scheduler's version of the list cached in `#bySlot`. The scheduler does not resend an unchanged list. */
   #version: string | undefined;
+  /** The workers by job name. A "slot" here is a job, as in `slotName`, and not a worker's thread. */
   #bySlot: ReadonlyMap<string, readonly WorkerView[]> = new Map();
   /** A lower bound on the duration of the waiting tasks, as of the last `fetchWorkers()`. */
   nextTaskMs = 0;
@@ -109,7 +112,11 @@ export class WorkerFeed {
     await this.#call(request).catch(() => {});
   }
 
-  /** @param started - tasks that one of these jobs started under an earlier scheduler */
+  /**
+   * Tells the scheduler in which jobs tasks may still be running, so that it does not restart those tasks.
+   *
+   * @param started - tasks that one of these jobs started under an earlier scheduler
+   */
   async reportRunning(jobs: readonly string[], started?: StartedTasks): Promise<void> {
     const request = { op: "running_jobs", jobs, ...started };
     await this.#call(request);

@@ -1,5 +1,7 @@
-// Parses the limits that SLURM's accounting puts on one of this user's jobs from the output of `sacctmgr`.
-// They affect only acme's warnings and its additions to a request; SLURM decides whether a job may run.
+// `parseAccountingLimits` reads from the output of `sacctmgr` which limits SLURM's accounting puts on one of this
+// user's jobs. They come from the partition's quality of service (QOS), the job's QOS, and the user's "association"
+// with an account. They affect only acme's warnings and its additions to a request; SLURM decides whether a job may
+// run.
 import { parseQosMemory, parseTimeLimit } from "./partitions.js";
 
 export interface AccountingLimit {
@@ -54,6 +56,7 @@ export function parseAccountingLimits(
     gpus: strictestLimit(sources, countParser("gres/gpu")),
     memoryMib: strictestLimit(sources, parseQosMemory),
     timeMs: strictestLimit(
+      // `MaxWall` is the last column of both formats.
       sources.map(({ owner, lists }) => ({ owner, lists: lists.slice(-1) })),
       (text) => parseTimeLimit(text) ?? null,
     ),
@@ -89,6 +92,7 @@ function limitSources(
   ];
 }
 
+/** Takes the limit of the first source that sets one in each scope, and returns the lowest of those. */
 function strictestLimit(
   sources: readonly LimitSource[],
   parseAmount: (list: string) => number | null,

@@ -19,6 +19,7 @@ interface AwaitOptions {
   /** The number of workers to wait for. */
   readonly atLeast: number;
   readonly timeoutMs: number;
+  /** How long the prompt waits before it takes its default answer. */
   readonly answerMs: number;
   /** Prompts the user. Null if the program is not interactive. */
   readonly prompt: ((question: Question) => Promise<string>) | null;
@@ -72,6 +73,7 @@ export async function awaitWorkers(
   }
 }
 
+/** After a timeout: keep waiting, continue with the workers that are ready, or abort. */
 type Decision = "keep" | "continue" | "stop";
 
 async function handleLateWorkers(

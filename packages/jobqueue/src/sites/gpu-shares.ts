@@ -1,5 +1,5 @@
-// Batch systems give out whole GPUs. If a call needs a share of one, a job gets one GPU and as many workers
-// as can share it.
+// Batch systems give out whole GPUs. If a call needs a share of one, a job gets one GPU and as many workers as can
+// share it. `jobNeeds` turns the needs of one call into those of such a job.
 import { callsPerGpu, type ProvideOptions } from "@acme/client";
 import { mib, parseMemory } from "./memory-request.js";
 import { workersWithinLimit } from "./whole-nodes.js";
@@ -23,6 +23,6 @@ export function jobNeeds(request: ProvideOptions): JobNeeds {
 export const gpuShareResource = (gpus = 0): { GPU: number } | undefined =>
   gpus > 0 && gpus < 1 ? { GPU: gpus } : undefined;
 
-/** Ends a description of the size of workers that share a GPU in groups, or have their own. */
+/** Returns the end of a message such as "2 cores, 1 GPU each", or "… for every 4" if four workers share a GPU. */
 export const eachText = (workers: number): string =>
   workers > 1 ? `for every ${workers}` : "each";

@@ -1,4 +1,7 @@
-// Computes the size and number of a setup's SLURM jobs, and the message that describes them to the user.
+// `sizeJobs` computes the size and number of the SLURM jobs for a `Setup` (the options of a setup function or a
+// map), and the message that describes them to the user. Normally each job asks for what its workers need
+// (`sizeAsRequested`). If SLURM gives each of a map's jobs a whole node anyway, the node is filled with workers
+// (`sizeForWholeNodes`).
 import { pluralize } from "@acme/runtime/text";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { directedMib, lastValue, requestedGpus } from "../drivers/sbatch-options.js";
@@ -43,7 +46,7 @@ export interface SizingContext extends PartitionLimits {
 export const partitionText = ({ partition, isGuess }: SizingContext): string =>
   isGuess ? "" : ` in ${partition.name}`;
 
-/** Returns what a worker's job asks for whatever its partition. A site may choose the partition by that. */
+/** Returns the part of a job's request that is known before its partition, for asking SLURM where the job would go. */
 export function workerRequest(setup: Setup): JobQueueOptions {
   const memoryMib = parseMemory(setup.memPerWorker);
   const cores = Math.max(setup.coresPerWorker ?? 1, setup.processes);

@@ -1,4 +1,6 @@
-// Queries SLURM for its partitions, nodes, settings and limits.
+// Runs the SLURM queries (`sinfo`, `scontrol`, `sacctmgr`) that setup.ts needs to place and size worker jobs.
+// `listPartitions` comes first; the other functions fetch the settings, limits and nodes for the chosen partition.
+// The parsers are in partitions.ts, nodes.ts and accounting-limits.ts.
 
 import { userInfo } from "node:os";
 import { orElse } from "@acme/runtime/values";

@@ -1,5 +1,5 @@
-// Code shared by all clusters that a map starts automatically: the number of jobs, their options other than
-// cores and memory, and the wait for the first worker.
+// Code shared by the providers that start a cluster for a map (SLURM, other batch systems, Spark). `jobOptionsFor`
+// returns the job options other than cores and memory, and `awaitFirstWorker` waits until the map can start.
 import { mapLimits, type ProvideOptions } from "@acme/client";
 import { loadConfig } from "@acme/config";
 import { spellingFor } from "@acme/runtime/text";
@@ -67,8 +67,8 @@ export function jobOptionsFor(system: BatchSystem, request: ProvideOptions) {
   const gpus = needs?.gpus && Math.ceil(needs.gpus);
   const options = { jobName, walltime, account, jobScriptPrologue, gpus, resources, scheduler };
   const { isOneOfSeveral: sharesQuota, delayedStart, continuesCalls } = request;
-  const ofMap = { sharesQuota, delayedStart, continuesCalls };
-  return { options: definedOnly({ ...options, ...ofMap }), configured };
+  const mapOptions = { sharesQuota, delayedStart, continuesCalls };
+  return { options: definedOnly({ ...options, ...mapOptions }), configured };
 }
 
 /**

@@ -1,5 +1,6 @@
-// Computes the memory and cores that one job requests: the user's values within the partition's limits, or
-// a fair share of a node by default.
+// `resolveRequest` computes the memory and cores that one SLURM job requests: the user's values within the
+// partition's limits, or a fair share of a node by default. `withCoordinator` then adds memory for the coordinator
+// of a detached run. The other exports parse sizes, look up single limits and word the messages.
 
 import { parseBytes } from "@acme/config";
 import { pluralize, type Spelling } from "@acme/runtime/text";

@@ -1,4 +1,5 @@
-// Parses SLURM's partitions, with their limits, node sizes and QOS.
+// `parsePartitions` reads SLURM's partitions, with their limits, node sizes and quality of service (QOS), from the
+// output of `scontrol` and `sinfo`. The other exports parse single values, and also serve SLURM's other listings.
 import { slurm } from "../drivers/slurm.js";
 import { BatchOutputError } from "../errors.js";
 import { readWalltime } from "../options/walltime.js";
@@ -95,6 +96,7 @@ export function parseTimeLimit(value: string | number | null | undefined): numbe
   );
 }
 
+/** Returns each partition's kind of node with the most memory, by partition name. */
 function parseNodeKinds(sinfo: string): Map<string, NodeKind> {
   const kinds = new Map<string, NodeKind>();
   for (const line of sinfo.split("\n")) {
@@ -114,6 +116,7 @@ function parseNodeKinds(sinfo: string): Map<string, NodeKind> {
   return kinds;
 }
 
+/** Parses a line of `Name=value` pairs, as `scontrol --oneliner` prints them. */
 export const parseFields = (line: string): Map<string, string> =>
   new Map([...line.matchAll(/(\S+?)=(\S*)/g)].map(([, name = "", value = ""]) => [name, value]));
 

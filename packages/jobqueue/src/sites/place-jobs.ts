@@ -52,6 +52,7 @@ export async function placeJobs(
   const explicitPlacement = (partition: Partition) => ({ partition, queue: partition.name });
   if (setup.partition !== null) return explicitPlacement(choose(setup.partition));
 
+  // Returns a partition named in a comma-separated list, looking among the hidden ones if necessary.
   const find = async (list: string | null | undefined) => {
     const isListed = ({ name }: Partition) => list?.split(",").includes(name);
     return list

@@ -34,6 +34,7 @@ export function requestWarnings(
   ].filter((text) => text !== undefined);
 }
 
+/** Warns if acme's memory overhead makes a job take more cores than its call alone would. */
 function addedCoreWarning(
   setup: Setup,
   job: RequestedJob,
@@ -54,6 +55,7 @@ function addedCoreWarning(
   );
 }
 
+/** Warns if the call alone fits the accounting limit on memory, but not together with acme's overhead. */
 function addedMemoryWarning(
   { call }: Setup,
   { memoryMib }: RequestedJob,

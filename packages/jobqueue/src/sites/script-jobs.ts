@@ -134,6 +134,7 @@ function sizeScriptJobs({ setup, shape, context }: ScriptJobs, extras: Extras): 
   return { options, text, warnings: [] };
 }
 
+/** Returns the script's own time limit, which applies to each call, and the job's limit with acme's extra time. */
 function timeLimits(
   { cluster }: Setup,
   shape: ScriptShape,

@@ -1,5 +1,5 @@
-// The options of the setup functions. Validates them, applies a site's defaults, and separates out those
-// that are passed to the cluster.
+// The options of the setup functions, such as `slurmClusterSetup`. `readSetup` turns the user's `SetupOptions` into
+// a `Setup`: it validates them, applies a site's defaults, and separates out those that are passed to the cluster.
 
 import { existsSync } from "node:fs";
 import type { ProvideOptions } from "@acme/client";
@@ -63,10 +63,13 @@ export interface Setup {
   readonly script?: ProvideOptions["script"];
   readonly ranks?: number | undefined;
   readonly processes: number;
+  /** The number of workers to wait for (`nWorkersStartup`). */
   readonly atLeast: number;
   readonly timeoutMs: number;
   readonly interactive: boolean | null;
+  /** How long a prompt waits for an answer (`interactiveWait`). */
   readonly answerMs: number;
+  /** The safety margin below a partition's memory limit (`memCushion`). */
   readonly marginMib: number;
   /** The options to pass to the cluster. */
   readonly cluster: JobQueueOptions;

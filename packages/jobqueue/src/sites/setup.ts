@@ -1,5 +1,6 @@
-// Implements the setup functions: lists the partitions, chooses one, submits jobs, waits for their workers
-// and connects a client.
+// `setUpSite` implements the setup functions, such as `slurmClusterSetup`: it lists the partitions, chooses one,
+// submits jobs, waits for their workers and connects a client. A map that starts its own SLURM cluster uses
+// `startWorkers`, which does the same without connecting a client.
 
 import { hostname } from "node:os";
 import {
@@ -134,6 +135,7 @@ async function fallBackToLocal(setup: Setup, site: Site, line: StatusLine): Prom
   return connectClient(await LocalCluster.start({}), line);
 }
 
+/** Chooses the partition, sizes the jobs for it, prints the request and starts the cluster. */
 async function startSlurmCluster(
   partitions: readonly Partition[],
   commands: Commands,

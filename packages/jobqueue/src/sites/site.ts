@@ -94,7 +94,6 @@ export const knownSites: readonly Site[] = [esiSite, bicSite];
 
 // Returns a site's log folder, scheduler address and ports for this machine and user. Omits those that do
 // not apply, as on a machine outside the site.
-
 export async function localSiteOptions(site: Site, now: Date): Promise<JobQueueOptions> {
   return { ...logOptions(site, now), ...(await networkOptions(site)) };
 }

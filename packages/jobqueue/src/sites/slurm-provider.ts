@@ -106,8 +106,8 @@ export const slurmProvider: ClusterProvider = {
 let unconfigured: { error: CommandError; variables: string; untilMs: number } | undefined;
 
 /**
- * On such a machine, starting `sinfo` again would take a tenth of each small map in a loop. A controller that is
- * merely down is always asked.
+ * Checks with `sinfo` that SLURM answers. If SLURM is not configured here, the failure is remembered briefly, since
+ * running `sinfo` again would take a tenth of the time of each small map in a loop. Other failures are not remembered.
  *
  * @throws CommandError
  */

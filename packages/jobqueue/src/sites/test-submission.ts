@@ -44,7 +44,7 @@ export async function testSubmission(
   }
 }
 
-/** Follows a site's refusals as a real submission does, but leaves the warnings to that. */
+/** Adds `--test-only`. A refused test is retried with the same changes as a real submission, but prints no warning. */
 const withTestOnly = (command: Command): Command => ({
   ...command,
   argv: [...command.argv, "--test-only"],

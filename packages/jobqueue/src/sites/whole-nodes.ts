@@ -1,4 +1,5 @@
-// Computes how many workers fit in a whole-node job, and how many such jobs a map requests.
+// Some SLURM partitions give each job a whole node, which a single worker would mostly leave idle. `fillNodes`
+// computes how many workers fit in such a job, and how many such jobs a map requests.
 import { siteLimits } from "./limits.js";
 import type { SlurmNode } from "./nodes.js";
 

@@ -1,5 +1,6 @@
-// Connects a program to its Spark application. If the program was started through spark-submit, that
-// application is used. Otherwise a new one is launched, with its output going to a file.
+// `openSpark` connects a program to its Spark application. If the program was started through spark-submit, that
+// application is used. Otherwise a new one is launched, with its output going to a file. Either way, the
+// application's driver is texts/acme_spark.py, which takes commands on a Unix socket (`control`).
 
 import { closeSync, mkdtempSync, openSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";

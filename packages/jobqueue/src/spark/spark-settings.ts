@@ -1,5 +1,6 @@
-// Computes the Spark settings for an application whose tasks are our workers. Each task gets its own
-// executor, and the number of executors follows the number of workers.
+// `sparkSettings` computes the Spark settings for an application whose tasks are our workers. Each task gets its
+// own executor, and the number of executors follows the number of workers. In the other direction,
+// `initialWorkerCount` and `defaultWorkerSize` derive our defaults from the site's Spark settings.
 import { parseBytes } from "@acme/config";
 import type { ResolvedJob } from "../options/job-options.js";
 import type { SparkOptions } from "./spark-options.js";

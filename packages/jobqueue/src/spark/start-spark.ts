@@ -40,10 +40,10 @@ export async function startSparkParts(sparkOptions: SparkOptions): Promise<Spark
   let application: SparkApplication | undefined;
   try {
     application = await openSpark(sparkOptions, join(logs, "spark.log"));
-    const { given } = await application.session.hello;
+    const { given: siteSettings } = await application.session.hello;
     const { job } = prepareJob(
       "spark",
-      { ...defaultWorkerSize(given), ...options },
+      { ...defaultWorkerSize(siteSettings), ...options },
       directory.name,
     );
     const host = await schedulerHost(options, spark, application.session);
@@ -52,7 +52,7 @@ export async function startSparkParts(sparkOptions: SparkOptions): Promise<Spark
     try {
       applicationId = await openContext(application, {
         log: application.isOwn ? null : application.log,
-        settings: sparkSettings(job, sparkOptions, given),
+        settings: sparkSettings(job, sparkOptions, siteSettings),
         archive: sparkOptions.archive ?? null,
         logs: job.logDirectory,
         ...workerPaths(job, directory),
@@ -79,7 +79,7 @@ export async function startSparkParts(sparkOptions: SparkOptions): Promise<Spark
       adopted: null,
       application,
       applicationId,
-      nWorkers: initialWorkerCount(sparkOptions, given),
+      nWorkers: initialWorkerCount(sparkOptions, siteSettings),
     };
   } catch (error) {
     await application?.close();

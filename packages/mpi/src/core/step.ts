@@ -5,6 +5,8 @@
 // - A call's members are freed only when all of them have finished.
 // - A member that is blocked in MPI cannot be interrupted, so the only remedy is to end the whole team.
 //
+// `step` is the entry point. It performs no I/O: team/lead.ts passes it events and carries out its `TeamOutbox`.
+//
 // For example, a call runs on members 0 and 1, and member 1 throws. Member 0 is told to abort, but is
 // blocked in a barrier. After `graceMs`, the call fails with member 1's error, the team is marked as
 // broken, and all its other calls are reported as lost.
@@ -101,6 +103,7 @@ export const newTeamState = (size: number, nowMs: number, limits: TeamLimits): T
   broken: null,
 });
 
+/** Applies the events, settles calls that have ended or timed out, and starts waiting calls on idle members. */
 export function step(
   state: TeamState,
   events: readonly TeamEvent[],

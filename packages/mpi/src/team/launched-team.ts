@@ -13,6 +13,10 @@ export interface TeamPlan extends MemberOptions {
   readonly launcherArgs: readonly string[];
 }
 
+/**
+ * `start()` launches the team, and `retire()` or `close()` ends it. `ready` never resolves if the start fails;
+ * `unusable` and `ended` always resolve in the end. A team is never restarted: `MPICluster` launches a new one.
+ */
 export class LaunchedTeam {
   readonly name: string;
   /** Resolves when the team's worker can run tasks. */

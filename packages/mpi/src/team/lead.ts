@@ -1,6 +1,7 @@
-// A team is a group of MPI processes ("members") that run calls together. This file holds the extra duties
-// of its first member: hosting the team's worker, passing messages from members and callers to the state
-// machine in core/step.ts, and relaying calls, output and results.
+// A team is a group of MPI processes ("members") that run calls together. This file holds the extra duties of its
+// first member. `FirstMember`, at the end, is the entry point: it starts a `TeamLead`, and then the team's worker.
+// `TeamLead` passes messages from members and callers to the state machine in core/step.ts, and relays calls,
+// output and results. A "caller" is a task on the team's worker; see run-on-team.ts.
 import { fileURLToPath } from "node:url";
 import {
   addressTowards,
@@ -53,6 +54,7 @@ interface TeamCall {
   readonly values: Map<number, Serialized>;
 }
 
+/** The server to which members and callers connect. It listens from `start()` until `shutDown()`. */
 class TeamLead {
   readonly #options: LeadOptions;
   readonly #members: (Connection | undefined)[];
@@ -99,6 +101,7 @@ class TeamLead {
 
   #readConnection(connection: Connection): void {
     let rank: number | undefined;
+    // Maps a caller's own ids for its calls to the team's ids.
     const callIds = new Map<number, number>();
     connection.onMessages((messages) => {
       for (const wireMessage of messages) {
@@ -216,6 +219,7 @@ interface FirstMemberOptions {
   readonly onBroken: LeadOptions["onBroken"];
 }
 
+/** Starts the team's worker once all members have connected, and tells them to exit when that worker has ended. */
 export class FirstMember {
   readonly #parts: FirstMemberOptions;
   #lead!: TeamLead;

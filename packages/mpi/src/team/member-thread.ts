@@ -1,5 +1,6 @@
-// The MPI thread of each member of a team, a group of MPI processes that run calls together. It makes all
-// MPI calls and runs the user's functions. MPI calls block it, so the main thread handles control messages.
+// The MPI thread of each member of a team, a group of MPI processes that run calls together. It makes all MPI calls
+// and runs the user's functions. MPI calls block it, so the main thread handles control messages. The script's main
+// code is at the end: it joins the team, and then handles the main thread's messages, with one `run` for each call.
 
 import { StringDecoder } from "node:string_decoder";
 import { formatWithOptions } from "node:util";
@@ -50,6 +51,10 @@ const decoder = new StringDecoder("utf8");
 const post = (message: FromThread, transferList: ArrayBuffer[] = []) =>
   port.postMessage(message, transferList);
 
+/**
+ * Initializes MPI and reports this process's rank. Returns its team's communicator, or the world's if it has no
+ * team.
+ */
 async function join(): Promise<MpiCommunicator> {
   const mpi = await loadLibmpi(data.isOpenMpi, data.library);
   mpi.check(mpi.calls.Init_thread(null, null, mpiThreadFunneled, new Int32Array(1)));
@@ -75,6 +80,10 @@ async function join(): Promise<MpiCommunicator> {
   return team;
 }
 
+/**
+ * Runs one call on a new communicator of its members. Only rank 0 reports a return value; any member may report an
+ * error.
+ */
 async function run(world: MpiCommunicator, request: RunRequest): Promise<void> {
   const current = { order: request, abort: new AbortController(), ended: false };
   activeCall = current;
@@ -159,6 +168,7 @@ function currentTask(): RunningTask | undefined {
   };
 }
 
+/** Sends output to the running call's caller. Returns false if no call is running, so that it is printed normally. */
 function print(data: string | Uint8Array): boolean {
   if (activeCall === undefined) return false;
   const text = typeof data === "string" ? data : decoder.write(data as Buffer);

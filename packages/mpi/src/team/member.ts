@@ -43,9 +43,13 @@ export interface MemberInit {
   readonly onFailed: (message: string) => void;
 }
 
+/**
+ * Constructing one starts the MPI thread. Once that has joined, it connects to the first member (lead.ts) and
+ * relays messages between the two. It lasts until the process ends, which it brings about itself.
+ */
 export class Member {
   readonly #init: MemberInit;
-  readonly #cell = new SharedWaitState();
+  readonly #waitState = new SharedWaitState();
   readonly #thread: Worker;
   #team: Connection | undefined;
   #heartbeatTimer: NodeJS.Timeout | undefined;
@@ -54,7 +58,7 @@ export class Member {
 
   constructor(init: MemberInit) {
     this.#init = init;
-    this.#thread = startMpiThread({ ...init.data, waiting: this.#cell.memory });
+    this.#thread = startMpiThread({ ...init.data, waiting: this.#waitState.memory });
     this.#thread.on("message", (message: FromThread) => this.#onThreadMessage(message));
     this.#thread.on("error", (error) => void this.#reportCrashAndExit(`failed: ${error.message}`));
     this.#thread.on("exit", (code) => {
@@ -119,7 +123,7 @@ export class Member {
   #sendHeartbeat(): void {
     // The first member answers every heartbeat, so silence means that it has been stopped.
     if (performance.now() - this.#lastMessageMs > mpiLimits.heartbeatTimeoutMs) die();
-    this.#send({ op: "heartbeat", waiting: this.#cell.read() });
+    this.#send({ op: "heartbeat", waiting: this.#waitState.read() });
   }
 
   /** Exits cleanly. Terminates the MPI thread first, because the library is torn down when the process exits. */

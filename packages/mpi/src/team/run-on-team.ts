@@ -70,6 +70,7 @@ interface Waiter {
   readonly write: (text: string) => void;
 }
 
+/** A connection to the team's first member (lead.ts). When it closes, all pending calls fail with `TeamLostError`. */
 class TeamConnection {
   readonly #connection: Connection;
   readonly #waiters = new Map<number, Waiter>();

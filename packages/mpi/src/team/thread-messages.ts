@@ -24,6 +24,7 @@ export interface ThreadData {
   readonly address: string | null;
   /** The address and credentials for tasks that connect to their own cluster. */
   readonly cluster: ClusterAccess;
+  /** The memory of a {@link SharedWaitState}. */
   readonly waiting: SharedArrayBuffer;
 }
 
@@ -69,6 +70,7 @@ const operations = [
 export class SharedWaitState {
   /** Shared by both threads. */
   readonly memory: SharedArrayBuffer;
+  /** The operation's index in `operations` plus 1 (0 if not blocked), its start time, and its size in bytes. */
   readonly #fields: Float64Array;
 
   constructor(memory = new SharedArrayBuffer(3 * Float64Array.BYTES_PER_ELEMENT)) {

@@ -1,5 +1,6 @@
-// Splits the processes of one launcher into teams, which are groups that run calls together. MPI is
-// initialized and finalized collectively, so even a process that belongs to no team must take part.
+// Splits the processes of one launcher (MPI's "world") into teams, which are groups that run calls together. A
+// process in a team calls `joinWorld`. MPI is initialized and finalized collectively, so even a process that
+// belongs to no team must take part: it creates a `NonMember`.
 import type { Worker } from "node:worker_threads";
 import type { Security } from "@acme/comm";
 import type { Serialized } from "@acme/protocol";

@@ -2,6 +2,9 @@
 // Consecutive similar messages become one, with shared fields stored once and the others as lists. It is
 // used only on the wire between acme peers, so handlers still see ordinary Dask messages. Messages that do
 // not fit the columns are sent unchanged.
+//
+// The three codecs are at the end: `computeTasks`, `tasksFinished` and `keysInMemory`. `createColumnCodec` builds
+// each from a `Layout`.
 import { LimitError, WireFormatError } from "../errors.js";
 import { columnValueBytes, expandedMessagesMax } from "../limits.js";
 import { concat, Serialized } from "../payloads.js";
@@ -61,6 +64,7 @@ export interface Columns<Message> {
   unpack(map: WireMap, into: Message[]): void;
 }
 
+/** How messages with the op `single` are folded into one columnar message (a "table") with the op `op`. */
 interface Layout<Message extends { op: string }, Folded extends Table> {
   readonly single: Message["op"];
   readonly op: Folded["op"];
@@ -70,6 +74,7 @@ interface Layout<Message extends { op: string }, Folded extends Table> {
   createTable(message: Message): Folded;
   /** Appends all fields except key and value. Returns false if the shared fields differ. */
   add(table: Folded, message: Message): boolean;
+  /** Rebuilds the message at index `at`. */
   row(table: Folded, at: number, value: Uint8Array): Message;
 }
 

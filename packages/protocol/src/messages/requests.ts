@@ -1,5 +1,7 @@
-// Schemas of the RPC requests to schedulers, workers and nannies, with Dask's op and field names. "acme
-// only" marks extensions to Dask's protocol. Replies have no schema, and are described in comments.
+// Schemas of the RPC requests to schedulers, workers and nannies, with Dask's op and field names. "acme only" marks
+// extensions to Dask's protocol. Replies have no schema, and are described in comments. Each table maps an op to
+// its fields. The scheduler has three tables (`schedulerRequests`, `adminRequests` and `extensionRequests`), and
+// workers and nannies one each. The readers built from them are at the end.
 import {
   amount,
   anything,

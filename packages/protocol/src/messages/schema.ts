@@ -1,6 +1,11 @@
 // Building blocks for message schemas, which turn decoded messages into typed objects. Each field has a
 // reader that fully validates and converts its value. Outgoing messages are plain objects of the same
 // types.
+//
+// Simple fields such as `text`, `count` and `key` come first, then combinators such as `list` and `optional`.
+// `messageReader` turns a table of them into the reader of one direction:
+//
+//   messageReader({ "free-keys": { keys: list(key), reason: optional(text) } }).read(decodedMessage)
 import { LimitError, WireFormatError } from "../errors.js";
 import { taskKey, type WireKey } from "../key.js";
 import { fieldLimits } from "../limits.js";
@@ -328,6 +333,7 @@ type CompiledReader = (
   at: string,
 ) => object;
 
+/** Returns a function that reads these fields from a map into an object, leaving out absent optional ones. */
 function compile(fields: Fields): CompiledReader {
   const names = Object.keys(fields);
   const readers = names.map((name) => fields[name] as Field<unknown>);

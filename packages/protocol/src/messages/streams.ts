@@ -1,5 +1,7 @@
-// Schemas of the stream messages that the scheduler exchanges with workers and clients, with Dask's op and
-// field names. "acme only" marks extensions to Dask's protocol.
+// Schemas of the stream messages that the scheduler exchanges with workers and clients, with Dask's op and field
+// names. "acme only" marks extensions to Dask's protocol. There is one table for each direction, which maps an op
+// to its fields: worker to scheduler, scheduler to worker, client to scheduler, and scheduler to client, in that
+// order.
 import { nativeGraph, nativeRunSpec } from "./native-graph.js";
 import {
   amount,

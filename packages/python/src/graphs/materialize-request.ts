@@ -106,6 +106,7 @@ export const runFields = (request: MaterializeRequest): RunFields =>
     writePickle(new Map([["ticket", buildTicket(request)]])).bytes,
   );
 
+/** Returns the pickle node of aside.py's `Ticket`, which carries a request and the function that answers it. */
 function buildTicket(request: MaterializeRequest): PickleNode {
   const keywords = new Map(Object.entries(request) as [string, PickleNode][]);
   const frames = "frames" in request ? request.frames.map((one) => new PyBuffer(one)) : null;
@@ -117,6 +118,7 @@ function buildTicket(request: MaterializeRequest): PickleNode {
 }
 
 const frameOpcode = 0x95;
+/** The PROTO opcode (0x80) and its version. */
 const headBytes = 2;
 /** The opcodes of long strings and bytes, with the size of their length field and their Python type. */
 const longValueOpcodes = new Map<number, readonly [number, string]>([
@@ -157,6 +159,10 @@ export function thinGraph(pickled: Serialized): Serialized {
   return new Serialized(pickled.header, [strippedPickle, ...buffers, ...extracted.long]);
 }
 
+/**
+ * Splits a pickle into its long values (`long`) and the pieces around them (`rest`), where references numbered from
+ * `firstNumber` replace the values. Returns null for an unexpected layout.
+ */
 function extractBuffers(pickle: Uint8Array, firstNumber: number) {
   const bytes = Buffer.from(pickle.buffer, pickle.byteOffset, pickle.byteLength);
   if (bytes[0] !== 0x80) return null;

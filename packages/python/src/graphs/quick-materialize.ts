@@ -1,6 +1,6 @@
-// A fast path that materializes the single-task graph of Python's `client.submit` without Python.
-// It cuts the task out of the pickle, and reads its key and dependencies without executing anything. Any
-// other layout is left to Python.
+// Expanding a pickled Dask graph into tasks ("materializing") normally needs a Python process. `quickMaterialize`
+// is a fast path for the single-task graph of Python's `client.submit`. It cuts the task out of the pickle, and
+// reads its key and dependencies without executing anything. Any other layout is left to Python.
 import {
   isAcmeError,
   type MaterializedGraph,
@@ -48,7 +48,7 @@ export interface QuickGraph {
   readonly names: ReadonlySet<string>;
 }
 
-/** @returns null if only Python ca materialize it */
+/** @returns null if only Python can materialize it */
 export function quickMaterialize(graph: PickledGraph): QuickGraph | null {
   const { expr_ser: pickled, keys } = graph;
   if (!(pickled instanceof Serialized) || keys.length !== 1) return null;

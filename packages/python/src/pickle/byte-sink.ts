@@ -1,4 +1,5 @@
-// Collects the bytes of a pickle, and encodes its numbers, texts and byte strings.
+// The lowest layer of write-pickle.ts. `ByteSink`, at the end, is a growing buffer for the bytes of a pickle. The
+// functions before it write one number, text or byte string into it, choosing the opcode by its size.
 
 import { opcodes as op } from "./opcodes.js";
 

@@ -1,5 +1,6 @@
-// Parses a pickle into a tree without executing it. A table defines each opcode's effect on the stack.
-// Limits apply to the nodes created as well as the input size, since a small pickle can expand greatly.
+// `readPickle` parses a pickle into a tree (nodes.ts) without executing it. A pickle is a program for a stack
+// machine: `table` defines each opcode's effect on a `Machine`, which reads operands from a `ByteSource`. Limits
+// apply to the nodes created as well as the input size, since a small pickle can expand greatly.
 import { LimitError } from "@acme/protocol";
 import { PickleFormatError } from "../errors.js";
 import { pickleLimits } from "../limits.js";
@@ -123,6 +124,7 @@ function stackGlobal(machine: Machine): void {
   machine.global(machine.pop(), name);
 }
 
+/** The state of reading one pickle. The "memo" holds the values that later opcodes can refer to by index. */
 class Machine {
   readonly source: ByteSource;
   protocol = 5;

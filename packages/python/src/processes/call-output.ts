@@ -2,6 +2,10 @@
 // prints a marker between two calls.
 import { randomUUID } from "node:crypto";
 
+/**
+ * One per process. `push` receives all its output: that of the current call is written at once, and that of later
+ * calls is buffered until `next()` or `end()`.
+ */
 export class CallOutput {
   /** The separator between calls. It has a single NUL at its start, which normal text does not contain. */
   readonly marker = `\0${randomUUID()}`;

@@ -1,5 +1,8 @@
-// Controls a Python process (serve.py) that imports one function and executes its calls. The process
-// receives calls in batches, runs them in order, and answers each as soon as it ends.
+// Controls a Python process (serve.py) that imports one function and executes its calls. The process receives calls
+// in batches, runs them in order, and answers each as soon as it ends. `CallProcess` is the class; the types before
+// it describe its requests and answers. A process is used in this order: optionally `prepare` and `suits`, if it is
+// started ahead of need (a "spare"); `load`; then `call` for each batch and `nextAnswer` for each further call of
+// it; finally `exit`, or `unload` and `reset` to serve another map.
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import type { CodeUse } from "@acme/protocol";
@@ -128,7 +131,7 @@ export class CallProcess {
   readonly #executable: string;
   readonly #isAttached: boolean;
   readonly #records: string | undefined;
-  /** Python says this only after a load. */
+  /** The last reported `ProcessFiles.hasLibrary`, which Python sends only after a load. */
   #hasLibrary = false;
   readonly #child: PythonChild;
   readonly #answers: Uint8Array[] = [];
@@ -358,13 +361,13 @@ export class CallProcess {
     // current turn may already have polled that pipe.
     for (let turn = 0; turn < 2 && !this.#output.isComplete; turn++) await nextTurn();
     if (isLast) this.#output.end();
-    if (files) this.files = this.#completed(files);
+    if (files) this.files = this.#withDefaults(files);
     if (outcome === "failed") throw toException(parseJson(body));
     return readPython(new Serialized({ serializer: "pickle", writeable: [] }, frames));
   }
 
   /** Adds the fields that Python omits, which keeps the answers of short calls small. */
-  #completed(report: Partial<ProcessFiles> & { readonly writtenBytes?: number }): ProcessFiles {
+  #withDefaults(report: Partial<ProcessFiles> & { readonly writtenBytes?: number }): ProcessFiles {
     const { writtenBytes, ...files } = report;
     this.#hasLibrary = files.hasLibrary ?? this.#hasLibrary;
     const wroteNothing = writtenBytes === this.#output.bytes;

@@ -1,6 +1,7 @@
-// Manages the scheduler's Python helper process, which materializes Dask graphs one request at a
-// time. The helper starts on first use and is restarted if it dies, with a pause if it keeps dying.
-// It is also replaced when its modules are out of date, since Python cannot unload them.
+// Manages the scheduler's Python helper process, which materializes Dask graphs one request at a time. The helper
+// starts on first use and is restarted if it dies, with a pause if it keeps dying. It is also replaced when its
+// modules are out of date, since Python cannot unload them. `PythonHelper` does that management, and
+// `PythonProcess` is one running process.
 import { delimiter } from "node:path";
 import { decodeMessage, encodeMessage } from "@acme/protocol";
 import { type Deferred, deferred } from "@acme/runtime";
@@ -157,7 +158,7 @@ export class PythonProcess {
   #stderrTail = "";
   #hasEnded = false;
 
-  /** @param getImportPaths - extra folders and archives for Python's import path */
+  /** @param importPaths - extra folders and archives for Python's import path */
   constructor(executable: string, importPaths: readonly string[] = []) {
     this.#executable = executable;
     this.#child = new PythonChild({

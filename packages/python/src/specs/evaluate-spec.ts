@@ -1,5 +1,6 @@
-// Evaluates a Dask run spec: assembles the arguments and calls its JavaScript functions. The caller
-// supplies dependencies and functions, and `values/` converts the values.
+// A Python client can submit Dask tasks that call JavaScript functions. `evaluateSpec` runs such a task from its
+// parsed run spec (run-spec.ts): it assembles the arguments and calls the functions. The caller supplies
+// dependencies and functions, and can convert literal values with `readSpecValue`.
 import { type Pickled, Serialized, type TaskKey } from "@acme/protocol";
 import { RunSpecError } from "../errors.js";
 import { pickleLimits } from "../limits.js";
@@ -137,6 +138,7 @@ export function readSpecValue(node: PickleNode, path: SpecPath | null, runSpec: 
   return new ValueReader(payload).read(node);
 }
 
+/** Returns a pickle node with which Python extracts the value at `path` from `root`. */
 function nodeAtPath(path: SpecPath | null, root: PickleNode): PickleNode {
   if (path === null) return root;
   const { of, attribute, item } = path;

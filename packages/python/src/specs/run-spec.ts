@@ -1,5 +1,6 @@
-// Parses a run spec, Dask's pickled description of a task, into a tree that a worker can evaluate. The node
-// types correspond to the classes in Dask's _task_spec.py. Nothing is imported or called here.
+// `readRunSpec` parses a run spec, Dask's pickled description of a task, into a tree that a worker can evaluate
+// (evaluate-spec.ts). The node types correspond to the classes in Dask's _task_spec.py. Nothing is imported or
+// called here. The exports at the end convert task keys and references to JavaScript functions, in both directions.
 import { type TaskKey, taskKey, type WireKey } from "@acme/protocol";
 import { RunSpecError } from "../errors.js";
 import { pickleLimits } from "../limits.js";

@@ -1,6 +1,6 @@
-// Writes calls as pickles of Dask's `Task`, for unmodified Python workers. Calls of one function share a
-// head and a tail, with a few bytes per call in between. The scheduler can thus build each pickle by
-// concatenation, without parsing it.
+// `CallWriter` writes calls as pickles of Dask's `Task`, for unmodified Python workers. Calls of one function share
+// a head and a tail (the "template"), with a few bytes per call in between (an "item"). The scheduler can thus
+// build each pickle by concatenation, without parsing it.
 import { createHash } from "node:crypto";
 import { LimitError, type TaskKey, wireKey } from "@acme/protocol";
 import { pickleLimits } from "../limits.js";
@@ -218,6 +218,7 @@ function arrayTask({ args }: PyObject): PyObject {
   return new PyObject("call", taskClass, [null, apply, ndarray, parts]);
 }
 
+/** Returns a task that rebuilds the Python value behind a handle, from its original payload and its path in that. */
 function handleTask(handle: PythonObject): PyObject {
   const { header, frames, path } = unpackHandle(handle);
   const payloadTask = deferredCall(

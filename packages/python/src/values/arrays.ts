@@ -1,5 +1,9 @@
 // Converts pickled NumPy arrays and scalars to JavaScript. One-dimensional numeric arrays become typed
 // arrays, and others a `PythonArray`. The functions return undefined for unsupported dtypes and layouts.
+//
+// There is one entry point for each way in which Python serializes them: `arrayFromHeader`, `arrayFromBuffer`,
+// `arrayFromState`, `arrayFromCall` and `numpyScalar`. All use `toJsArray`. The exports for dtypes and
+// `encodeStrings` serve the other direction, in write-value.ts.
 
 import { broadcastBytesMax, LimitError, WireFormatError } from "@acme/protocol";
 import { copyInCOrder, isContiguous, sizeOf, stridesOf, swapBytes } from "@acme/runtime/values";

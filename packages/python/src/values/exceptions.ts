@@ -1,5 +1,10 @@
-// Converts exceptions between Python and JavaScript. Reads pickled Python exceptions, including tblib's
-// tracebacks, without executing them, and pickles JavaScript and scheduler errors for Python to raise.
+// Converts exceptions between Python and JavaScript.
+//
+// From Python, in the first half: `readException` turns a pickled exception, including tblib's tracebacks, into a
+// `PythonException` without executing it.
+//
+// To Python, in the second half: `jsException` pickles what JavaScript has thrown, `pythonException` an error of
+// the scheduler, and `pickledException` an exception of any named class.
 import { encodeBytes, type PayloadHeader, RemoteError, type Serialized } from "@acme/protocol";
 import {
   type PickleNode,

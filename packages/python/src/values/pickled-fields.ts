@@ -13,6 +13,10 @@ const notesSignature = Buffer.from("acme notes 1\n");
 /** Blocks follow the protocol's two bytes. Each has an opcode, a length, the data, and an opcode that drops it. */
 const [firstBlockAt, lengthAt, dataAt] = [2, 1, 5];
 
+/**
+ * Returns the unpickled value of the leading block whose data starts with `signature`, or undefined if there is
+ * none.
+ */
 export function readBlock(pickle: Uint8Array, signature: Buffer): unknown {
   let bytes = Buffer.from(pickle.buffer, pickle.byteOffset, pickle.byteLength).subarray(
     firstBlockAt,

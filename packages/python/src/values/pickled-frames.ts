@@ -1,4 +1,6 @@
-// Reads the data frames and series that `frames.py` has converted, from the start of a result's pickle.
+// A pickled data frame cannot be read without its Python library. So `frames.py` puts the frames and series of a
+// result, as plain columns, in an extra block at the start of its pickle (see pickled-fields.ts).
+// `readPickledFrames` reads that block, and the types describe its contents.
 import { readBlock } from "./pickled-fields.js";
 
 const signature = Buffer.from("acme frames 1\n");

@@ -1,5 +1,6 @@
 // Converts Python payloads and pickles to JavaScript values, following docs/reference/python-values.md. An
 // unconvertible value becomes a `PythonObject` handle, which keeps the original payload and its path in it.
+// `readPython` is the entry point, and `ValueReader` converts the nodes of a parsed pickle.
 import type { InspectOptions } from "node:util";
 import {
   type Inflate,

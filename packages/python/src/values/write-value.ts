@@ -1,6 +1,7 @@
-// Serializes JavaScript values for Python, following docs/reference/python-values.md. Arrays and bytes are
-// sent without copying, and everything else as a pickle with out-of-band buffers. Unsupported values throw
-// an error that names their type. Futures are handled in write-calls.ts.
+// Serializes JavaScript values for Python, following docs/reference/python-values.md. Arrays and bytes are sent
+// without copying, and everything else as a pickle with out-of-band buffers. Unsupported values throw an error that
+// names their type. Futures are handled in write-calls.ts. `writePython` is the entry point, and `pythonNode`
+// converts the values inside a pickle.
 import { encodeBytes, encodeNumpy, type NumpyData, Pickled, Serialized } from "@acme/protocol";
 import { isContiguous, isWholeFloat } from "@acme/runtime/values";
 import { PythonValueError } from "../errors.js";

@@ -1,6 +1,7 @@
 """Reports the interpreter's version, problems in a function's file, and the file's imports.
 
 ``interpreter.ts`` runs this before a map, so that a typo is found before any wait in a queue.
+``serve`` is the entry point.
 Python 3.6 must be able to run this file and report its version, so modules that need a newer
 version are imported late.
 """

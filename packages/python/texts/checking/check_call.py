@@ -3,7 +3,7 @@
 The request comes from ``shell-inputs.ts`` through ``check.py``. A plain ``def`` is checked from its
 source; the module is imported only if that is inconclusive, since importing may be slow. Calls are
 rejected only if they are certain to fail. A request without ``shapes`` asks for the parameter names
-instead.
+instead. ``answer`` is the entry point. ``shapes`` are sample argument lists of the map's calls.
 """
 
 from __future__ import annotations
@@ -87,6 +87,7 @@ def _imported(request: Request) -> Function:
 
 
 def _mismatch(function: Function, request: Request) -> str:
+    """Returns why the function must reject these inputs, or "" if it may accept them."""
     layers = rules.with_wrapped(rules.layers_of(function))
     wrappers = layers[:-1]
     if not all(map(_forwards_keywords, wrappers)):

@@ -28,15 +28,17 @@ PLAIN_DECORATORS = {
     *("abstractmethod", "cache", "lru_cache", "wraps", "contextmanager", "total_ordering"),
     *("dataclass", "overload", "override", "final", "jit", "njit", "no_grad", "inference_mode"),
 }
-#: The attributes that tell of code without going through the functions that ``code_use.py`` wraps.
+#: Names that read docstrings, hints or source text, and bypass the functions ``code_use.py`` wraps.
 READERS = {
     **dict.fromkeys(("__doc__", "model_json_schema", "json_schema"), "docs"),
     **dict.fromkeys(("__annotations__", "__annotate__"), "types"),
     **dict.fromkeys(("f_lineno", "co_firstlineno", "linecache", "get_source"), "text"),
 }
+#: With these, code can get hold of a module by a computed name.
 LOADERS = {"import_module", "__import__", "module_from_spec", "getmodule", "resolve_name"}
-#: These give the names of a module that the code does not name.
+#: With these, code can enumerate the names of any module, so they count as listing all modules.
 NAMESPACES = {"__globals__", "f_globals", "run_module", "run_path", "__all__"}
+#: These enumerate the names of one object, and ``GETTERS`` look one name up in it.
 LISTERS = {"dir", "vars", "getmembers", "__dict__"}
 GETTERS = {"getattr", "hasattr"}
 #: A string can refer to code: as a whole, like ``"models:fit"``, or by the calls in a formula.
@@ -81,6 +83,8 @@ def part_with_names(names: list[str]) -> Part:
 
 
 class Module:
+    """One parsed module. ``parts`` yields its outline, and strips the tree, so call it once."""
+
     def __init__(self, tree: ast.Module) -> None:
         self._tree = tree
         aliases = [one for one in ast.walk(tree) if isinstance(one, ast.alias)]

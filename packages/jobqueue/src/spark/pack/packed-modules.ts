@@ -1,5 +1,6 @@
-// Lists a program's installed packages and its own modules as archive entries. Symlinks created by package
-// managers keep working in the archive, even if their targets are outside `node_modules`.
+// Lists the files for the archive of `acme spark pack`: `programModules` lists the program's own modules, and
+// `packedModules` its installed packages. Symlinks created by package managers keep working in the archive, even if
+// their targets are outside `node_modules`.
 
 import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, posix, relative, sep } from "node:path";

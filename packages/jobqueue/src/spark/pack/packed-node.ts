@@ -1,5 +1,5 @@
-// Chooses the Node binary for an archive, and describes the machines on which it can run. It finds that out
-// by running the binary, or by reading its ELF header if it is for another architecture.
+// `withNode` obtains the Node binary for the archive of `acme spark pack`, and describes the machines on which it
+// can run. It finds that out by running the binary, or by reading its ELF header if it is for another architecture.
 
 import { closeSync, mkdtempSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -158,6 +158,7 @@ function readElfArch(file: string): string | null {
   readSync(descriptor, header, 0, header.length, null);
   closeSync(descriptor);
   if (header.toString("latin1", 0, 4) !== "\x7fELF") return null;
+  // Bytes 18 and 19 are the field `e_machine`.
   const machine = header.readUInt16LE(18);
   return { 62: "x64", 183: "arm64" }[machine] ?? `other (${machine})`;
 }
