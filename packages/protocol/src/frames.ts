@@ -312,7 +312,7 @@ export class WsFrameAssembler {
     this.#checkLimit("frameBytes", data.byteLength);
     this.#messageBytes += data.byteLength;
     this.#checkLimit("messageBytes", this.#messageBytes);
-    this.#frames.push(data.byteLength * 2 < data.buffer.byteLength ? data.slice() : data);
+    this.#frames.push(data.byteLength * 2 < data.buffer.byteLength ? new Uint8Array(data) : data);
     if (this.#frames.length < this.#expectedFrameCount) return undefined;
     const frames = this.#frames;
     this.#frames = [];

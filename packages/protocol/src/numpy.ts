@@ -155,7 +155,7 @@ function readDtype(wire: unknown): { dtype: string; kind: DtypeCode; swap: boole
 
 function toTypedArray(kind: DtypeCode, bytes: Uint8Array): NumpyData {
   const Typed = typedArrays[kind];
-  const aligned = bytes.byteOffset % Typed.BYTES_PER_ELEMENT === 0 ? bytes : bytes.slice();
+  const aligned = bytes.byteOffset % Typed.BYTES_PER_ELEMENT === 0 ? bytes : new Uint8Array(bytes);
   return new Typed(
     aligned.buffer as ArrayBuffer,
     aligned.byteOffset,
