@@ -1,4 +1,7 @@
 // Finds the shortest command line that starts this installation of acme: by name, through npx, or by path.
+//
+// Messages suggest commands for the user to paste, and a bare `acme` may not be on the PATH. The entry point is
+// `commandFor`; installation.ts calls it with the facts of this process.
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, delimiter, dirname, join } from "node:path";
 import { shellQuote } from "./text/format.js";
@@ -28,6 +31,7 @@ export interface CommandContext {
 export const findWheelPrefix = (ownPath: string): string | undefined =>
   /^(.*)\/lib(?:64)?\/python[^/]*\/(?:site|dist)-packages\/acme_js\//.exec(ownPath)?.[1];
 
+/** Returns the first form that works: the bare name, the wheel's path, `npx`, or `node` with the script's path. */
 export function commandFor(name: CommandName, context: CommandContext): string {
   const pathCommand = findOnPath(name, context.searchPath);
   const prefix = findWheelPrefix(context.ownPath);

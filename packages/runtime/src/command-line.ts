@@ -1,5 +1,6 @@
-// Says whose command line this process has: that of the user's program, or that of an acme command, whose
-// flags are not meant for the user's code.
+// User code may parse command-line arguments. If an acme command started this process, `process.argv` holds acme's
+// flags, which are not meant for that code. The command then calls `setProgramArguments`, and `programArguments`
+// returns the arguments that user code should see.
 
 export interface ProgramArguments {
   /** The arguments after the script's name. */
@@ -8,15 +9,17 @@ export interface ProgramArguments {
   readonly script?: string | undefined;
 }
 
-let given: ProgramArguments | undefined;
+/** Undefined if this process is the user's own program. */
+let argumentsOverride: ProgramArguments | undefined;
 
-/** Called by an acme command, with the arguments of the program that it works for. */
+/** Called by an acme command, with the arguments that the user's code should see in place of acme's flags. */
 export function setProgramArguments(value: ProgramArguments): void {
-  given = value;
+  argumentsOverride = value;
 }
 
-export const programArguments = (): ProgramArguments => given ?? { args: process.argv.slice(2) };
+export const programArguments = (): ProgramArguments =>
+  argumentsOverride ?? { args: process.argv.slice(2) };
 
-/** The command line for records that others can read. A program's arguments may hold a key, so they are left out. */
+/** The command line for records that others can read. Omits a user program's arguments, which may hold secrets. */
 export const publicCommandLine = (): string[] =>
-  process.argv.slice(0, given === undefined ? 2 : undefined);
+  process.argv.slice(0, argumentsOverride === undefined ? 2 : undefined);

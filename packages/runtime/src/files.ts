@@ -8,6 +8,10 @@
 // - A deleted file stays under a hidden name while a process has it open, so its folder cannot be removed.
 // - File times come from the server's clock, and Lustre keeps only whole seconds.
 // - FUSE and SMB mounts may number the same file differently on each host.
+//
+// In order: error tests, file system detection, stat and read, listing, creating and deleting, and the file clock.
+// Functions named `…Now` bypass the cache, and so see what another host has just done. `removeFile` throws on
+// failure, whereas `cleanUp` never does.
 import { randomUUID } from "node:crypto";
 import {
   closeSync,
@@ -63,6 +67,7 @@ export function ignoreIfGone(error: unknown): undefined {
 interface FileSystem {
   /** The operation that refreshes the kernel's cached attributes. Undefined if they are always current. */
   readonly refreshedBy?: "open" | "read";
+  /** Set if each host may give the same file a different inode number. */
   readonly hasHostInodes?: true;
   /** Set if only one machine has its files. */
   readonly isLocal?: true;
@@ -95,14 +100,15 @@ function detectFileSystem(path: string, device: number): FileSystem {
 export const hasSharedInode = (path: string, device: number): boolean =>
   detectFileSystem(path, device).hasHostInodes !== true;
 
+/** Whether a file is on a file system that is known to belong to this machine alone. */
+export const isOnLocalDisk = (path: string, device: number): boolean =>
+  detectFileSystem(path, device).isLocal === true;
+
 /**
  * Returns a file's attributes, possibly from this host's cache. Use it for files that are never rewritten.
  *
  * @returns undefined if there is no such file
  */
-export const isOnLocalDisk = (path: string, device: number): boolean =>
-  detectFileSystem(path, device).isLocal === true;
-
 export function statCached(path: string): Stats | undefined {
   try {
     return statSync(path, { throwIfNoEntry: false });

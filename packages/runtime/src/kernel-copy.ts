@@ -14,7 +14,7 @@ type CopyFileRange = (
   ]
 ) => void;
 
-/** Less than a block is copied sooner than another thread is woken. */
+/** Smaller ranges are copied synchronously, because waking a pool thread takes longer than the copy. */
 const threadMinBytes = 4096;
 
 /** Undefined until first use, and null if unavailable. */

@@ -1,5 +1,8 @@
 // Loggers that load their logging library on the first message. Most processes never log, and loading the
 // library would take a large part of their startup time.
+//
+// The entry point is `processLogger`. It uses `recordLogger` if the program takes the records through a callback.
+// Both are built on `lazyLogger`.
 import { writeSync } from "node:fs";
 import { stderr, terminalLines } from "./terminal-lines.js";
 

@@ -1,5 +1,5 @@
-// Detects whether the process was started by `nohup`. Node resets an ignored SIGHUP at startup, so this
-// relies on indirect evidence.
+// A process started by `nohup` should survive the closing of its terminal, but Node resets an ignored SIGHUP at
+// startup. `isUnderNohup` detects `nohup` from indirect evidence, so that the caller can ignore the signal again.
 import { fstatSync } from "node:fs";
 import { createRequire } from "node:module";
 import { constants } from "node:os";

@@ -1,5 +1,9 @@
 // Measures the resident memory of a process and its descendants, using /proc or `ps`. V8's heap limit
 // excludes typed arrays, so only the operating system knows a worker's real usage.
+//
+// The entry point is `ProcessTree.measure`. It sums resident sizes, which is cheap but counts shared pages once per
+// process. Only above a threshold does it take the slow "exact" measurement, which divides shared pages among their
+// processes.
 import { execFile } from "node:child_process";
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -42,6 +46,7 @@ export class ProcessTree {
   #measurementCount = 0;
   /** How much the resident total overcounted shared pages at the last exact measurement. */
   #sharedBytes = 0;
+  /** When `#sharedBytes` expires, on the clock of `performance.now()`. */
   #sharedUntilMs = 0;
 
   constructor(pid: number) {

@@ -1,6 +1,9 @@
-// Provides the current task and map call. Both are stored on the global object under registered symbols, so
-// that every copy and version of this package finds them. The keys must never change. An executor is the
-// thread or process in which a worker runs tasks.
+// Lets code find out which task and which map call it is running in. An executor (the thread or process in which a
+// worker runs tasks) calls `provideRunningTask`, and the task's code reads `runningTask`. `callStorage` holds the
+// current call. `collectGenerator` turns a returned generator into an array.
+//
+// The task and the call are stored on the global object under registered symbols, so that every copy and version of
+// this package finds them. The symbols' names must never change.
 import { AsyncLocalStorage } from "node:async_hooks";
 
 /** A cluster's address, and the credentials with which its tasks can connect. */
@@ -34,7 +37,8 @@ export interface RunningTask {
    * Registers a process that outlives the task. Before a clean shutdown, the executor calls `end` and waits
    * up to `ms` for the process to exit.
    *
-   * @param end - with `mayStay`, only the process's map has ended; resolves once it has exited or is to stay
+   * @param end - stops the process. `mayStay` means that only its map has ended, so it may keep running.
+   *   Resolves once the process has exited, or has decided to keep running.
    * @returns a function to call when the process has exited, for any reason
    */
   beforeExecutorEnds?(end: (mayStay: boolean) => unknown, ms: number): () => void;

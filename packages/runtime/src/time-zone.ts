@@ -1,4 +1,5 @@
-// Finds the time zone of a process. Asking `Intl` would take tens of milliseconds.
+// Finds and normalizes time zone names, so that a worker's zone can be compared with that of the user's program. It
+// avoids `Intl`, which would take tens of milliseconds.
 import { readlinkSync } from "node:fs";
 
 /** The zone of a process without `TZ`, or undefined if this machine does not name it. */

@@ -1,5 +1,8 @@
 // Defines the flags of `acme-scheduler` and converts them to server options. They have the same names as
 // those of `dask scheduler`, and unsupported Dask flags are rejected with an explicit error.
+//
+// `createCommand` defines the flags, and `toServerOptions` converts them, with `listenAddresses` for the hosts,
+// ports and protocols. `dashboardLines`, at the end, formats the startup message about the dashboard.
 
 import { interfaceAddress, plaintextWarning, readSecurity, type SecurityFiles } from "@acme/comm";
 import { parseDurationMs } from "@acme/config/units";
@@ -223,7 +226,7 @@ function buildListenAddress(
   return `${scheme}://${hostAndPort[1]}:${hostAndPort[2] ?? port}`;
 }
 
-/** @param cluster - name of the cluster whose directory has the token */
+/** Returns the lines that say how to open the dashboard. `cluster` names the directory that has the token. */
 export function dashboardLines(hostAndPort: HttpAddress, cluster: string): string[] {
   const link = dashboardLink(hostAndPort);
   const tokenHint = `${commandText("acme")} status ${cluster} prints the link with the token`;

@@ -27,6 +27,10 @@ const print = (text: string) => process.stderr.write(`acme-scheduler: ${text}\n`
  */
 const mallocTrimEnv = { MALLOC_TRIM_THRESHOLD_: `${2 ** 17}` };
 
+/**
+ * Starts the scheduler process, forwards signals to it, and restarts it after a crash. Exits with it instead if it
+ * never started listening, was asked to stop, or exited with a code of its own while listening.
+ */
 function supervise(): void {
   const restarts = new Restarts();
   const receivedSignals: TerminationSignal[] = [];

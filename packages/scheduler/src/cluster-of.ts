@@ -1,5 +1,7 @@
 // Finds or creates the cluster directory, which holds the credentials of a scheduler started from the
 // command line. Writes the contact file (Dask's scheduler file) there, and cleans up on exit.
+//
+// The entry point is `claimCluster`. A "passing" cluster (`passes`) is a temporary one, which is removed on exit.
 import type { Security } from "@acme/comm";
 import {
   type Certificates,
@@ -99,7 +101,7 @@ function hasContact(name: string): boolean {
   }
 }
 
-/** The cluster of one scheduler. */
+/** The cluster of one scheduler. Call `writeContact` once the scheduler listens, and `release` when it exits. */
 export class ClaimedCluster {
   /** `writeContact` replaces both fields if another unnamed scheduler took the default cluster first. */
   directory: ClusterDirectory;

@@ -1,5 +1,8 @@
 // Converts Dask's `distributed.scheduler` configuration to scheduler options. Warns about unsupported
 // settings, unless they have Dask's default value.
+//
+// The entry point is `withSettings`, which merges the result of `configuredSettings` with explicit options.
+// `configuredCertificates` separately reads the paths of the TLS files.
 
 import type { SecurityFiles } from "@acme/comm";
 import { type Config, describeOrigin, loadConfig } from "@acme/config";

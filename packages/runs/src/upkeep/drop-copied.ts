@@ -1,5 +1,8 @@
-// Frees disk space by deleting result files, or by merging a run's packs (files with many results) into
-// one. The caller must have checked that the container, the run's combined HDF5 file, holds all results.
+// Frees disk space by deleting results that have been copied into the container, the run's combined HDF5 file. The
+// caller must have checked that the container holds all results.
+//
+// The entry point is `dropCopied`. It deletes the per-call files. If the run uses packs (files with many results),
+// it instead replaces them with one pack of the records that are still needed, and merges the logs likewise.
 
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";

@@ -1,6 +1,10 @@
 // Maintains a run's container, the HDF5 file that combines its results. Refreshes it when it is stale,
 // copies the results into it (consolidate), and deletes the copied files (tidy). None of this upgrades the
 // schema of an older folder.
+//
+// There is one entry point for each: `refreshContainer`, `consolidateRun` and `tidyRun`. All change the run only as
+// its owner (`withOwnership`), and build a new container from `securedContent`. Checksums are verified for files
+// modified since `checksSinceMs`, so -1 verifies all files.
 
 import { basename } from "node:path";
 import { type Attributes, Hdf5Error, inspectFile } from "@acme/hdf5";
@@ -172,7 +176,10 @@ function isReadOnly(error: unknown): boolean {
   return code === "EACCES" || code === "EROFS" || code === "EPERM";
 }
 
-/** @throws RunInUseError; ArgumentError without a container, or if results are damaged; Hdf5Error */
+/**
+ * Makes the container hold a copy of every result. The result files are kept.
+ * @throws RunInUseError; ArgumentError without a container, or if results are damaged; Hdf5Error
+ */
 export async function consolidateRun(storedRun: StoredRun, claim: Claim): Promise<void> {
   const { run, rules, paths } = storedRun;
   if (rules.kind === "serialized") {
@@ -219,6 +226,7 @@ async function needsFields({ paths }: StoredRun): Promise<boolean> {
   return lacksFields(hasFields, await namesIn(paths.payload));
 }
 
+/** Rewrites a container that lacks the fields of the results that are objects. Does nothing otherwise. */
 async function addFields(state: RunState, owner: Ownership): Promise<void> {
   if (!(await needsFields(state.storedRun))) return;
   const calls = await state.calls({ checksSinceMs: -1 });
@@ -228,6 +236,8 @@ async function addFields(state: RunState, owner: Ownership): Promise<void> {
 }
 
 /**
+ * Copies all results into the container, and then deletes their files. Every call must have a result.
+ *
  * @returns how many files were deleted
  * @throws ArgumentError if results are missing; RunFolderLostError, Hdf5Error
  */

@@ -1,5 +1,7 @@
 // When an update replaces a result, the run keeps the old version as a cache (see state/replaced-results.ts). This file
 // deletes those versions when the disk or quota is full, so that they never cause a run to lack space.
+//
+// `ensureRoomForRecords` tests for space in advance, and `deleteReplaced` does the deleting.
 
 import { randomBytes, randomUUID } from "node:crypto";
 import { writeFile } from "node:fs/promises";
@@ -17,7 +19,7 @@ import { RunState } from "../state/run-state.js";
 export const lacksRoom = (error: unknown): boolean =>
   isOutOfSpace(error) || systemErrorCode(error) === "disk-full";
 
-/** @returns whether there was anything to delete */
+/** Deletes the cached old versions of a run's results. Returns whether there was anything to delete. */
 export async function deleteReplaced(
   owner: Pick<Ownership, "delete">,
   storedRun: StoredRun,
@@ -52,6 +54,6 @@ export async function ensureRoomForRecords(runPaths: RunPaths): Promise<void> {
   await Promise.all(paths.map((path) => cleanUp(path)));
   if (!writes.some((one) => one.status === "rejected" && lacksRoom(one.reason))) return;
   if (run?.output !== "packed") return void deleteReplacedFiles(runPaths);
-  const anyone = { delete: cleanUp };
-  await deleteReplaced(anyone, await reopenRun({ paths: runPaths }));
+  const withoutOwnership = { delete: cleanUp };
+  await deleteReplaced(withoutOwnership, await reopenRun({ paths: runPaths }));
 }

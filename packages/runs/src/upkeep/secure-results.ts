@@ -1,5 +1,8 @@
 // Ensures that every result has its own file and a journal entry, so that none is lost when the container
 // is replaced or a new plan is accepted. Only the run's owner may do this.
+//
+// `secureResults` does that. `onlyInContainer` finds the results that it cannot save, so that a caller can keep the
+// old container.
 
 import { join } from "node:path";
 import { inspectFile, syncFolder } from "@acme/hdf5";
@@ -25,6 +28,9 @@ interface SecureOptions {
 }
 
 /**
+ * Moves staged results into the payload folder, unpacks results from the container if asked to, and adds the
+ * missing journal entries.
+ *
  * @param calls - the calls as found by `state`
  * @returns each call's newest result, by call number
  */

@@ -1,6 +1,8 @@
 // Moves staged results to their final names. Updating a run gives it a new revision, and workers then write
 // into a hidden staging folder for that revision. An outdated result thus stays until its replacement
 // exists, and after a crash a file's location shows its revision.
+//
+// The entry point is `promote`. Its first step, `clearPlace`, is also used when an old version is restored.
 
 import { renameSync } from "node:fs";
 import { join } from "node:path";

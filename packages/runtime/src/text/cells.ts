@@ -31,7 +31,11 @@ export function roundedText(value: number): string {
     : String(rounded);
 }
 
-/** Text that could be mistaken for a missing value, for several values or for another condition. */
+/**
+ * Matches text that a filter would misread unless it is quoted. In order: empty or `null`; a leading quote or outer
+ * whitespace; a tab or line break; a comparison operator; `and` or `or`; a comma, unless the text starts with a
+ * bracket.
+ */
 const needsQuotesPattern =
   /^$|^null$|^[\s"“]|\s$|[\t\r\n]|.[<>=≤≥≠]|\s(?:or|and)\s|^[^[({].*,|^,/is;
 

@@ -1,6 +1,9 @@
 // The table of all map options, by their name in JavaScript. The flags of `acme map` and `acme resume`, the
 // checks of `compute()`, the options that a resume keeps, Python's keywords and the reference derive from it.
 // It is plain data in the lowest package, because messages on workers name options too.
+//
+// The options are declared in groups, one per section of `--help`, and merged into `mapOptions` at the end of the
+// file. map-option.ts explains the fields of an entry.
 import type { MapOption } from "./map-option.js";
 
 type Group = Readonly<Record<string, MapOption>>;

@@ -1,6 +1,8 @@
 // Supports messages that mention options. The JavaScript API, `acme map` and Python spell options
 // differently, and a worker does not know which of them started the map, so such a message is a function of
 // the spelling.
+//
+// Write such a message as a `Wording`, and turn it into text with `renderWording(wording, spellingFor(frontend))`.
 import { longFlag } from "./map-option.js";
 import { mapOptions } from "./map-option-table.js";
 

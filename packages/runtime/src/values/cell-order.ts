@@ -1,4 +1,6 @@
 // The sort order of table cells, shared by the terminal output and the report.
+//
+// Convert each cell with `toSortKey`, and then sort with `compareKeys`.
 
 const decimalPattern = /^\s*[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?\s*$/i;
 const nonFinitePattern = /^\s*(?:([-+]?)inf(?:inity)?|(nan))\s*$/i;

@@ -1,4 +1,5 @@
-// Small helpers for arrays, maps and objects that Node 20 lacks.
+// Small general helpers: substitutes for Map methods that Node 20 lacks, byte buffer utilities, type tests, and
+// `orElse` for errors that can be ignored.
 
 /** A substitute for `Map.groupBy`. */
 export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, [T, ...T[]]> {

@@ -1,7 +1,7 @@
 // Derives each call's random seed from the run's seed and the call's number. No two calls of a run share a
 // seed.
 
-/** Returns a 32-bit seed that is unique among the calls of a run. */
+/** Returns a 32-bit seed that is unique among the calls of a run. The mask -1 keeps all 32 bits. */
 export const seedOf = (runSeed: number, index: number): number => mixBits(runSeed, index, -1) >>> 0;
 
 /** Returns a unique seed below 2^31. Truncating `seedOf` instead could give two calls the same seed. */

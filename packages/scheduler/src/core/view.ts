@@ -1,5 +1,8 @@
 // Read-only queries of the scheduler's state, for RPC, HTTP and logs. Results are wire values in Dask's
 // formats.
+//
+// Code outside core/ reads the state through this file. The short queries are defined here, many under the name of
+// the Dask request that they answer. Longer ones, such as the dashboard's, are re-exported at the end.
 
 import {
   LongValue,

@@ -37,6 +37,10 @@ type Message = Parameters<PythonSide["quick"]>[0];
 
 const defaultPython = "python3";
 
+/**
+ * The scheduler's access to Python, from its start until `close`. `quick` handles simple graphs without Python,
+ * `materialize` expands any other pickled graph into tasks, and `layOut` plans a shuffle.
+ */
 export class PythonGraphs implements PythonSide {
   readonly #parts: PythonSideServices;
   readonly #helper: PythonHelper;
@@ -128,7 +132,7 @@ export class PythonGraphs implements PythonSide {
     this.#files.remove();
   }
 
-  /** Once all workers have been replaced, as by `client.restart()`, none has the modules of before. */
+  /** Forgets what Python has imported if all workers have been replaced, as by `client.restart()`. */
   #resetIfWorkersReplaced(): void {
     const [previous, current] = [this.#lastWorkerTimes, this.#parts.workerTimes()];
     this.#lastWorkerTimes = current;

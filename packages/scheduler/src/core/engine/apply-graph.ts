@@ -2,6 +2,9 @@
 // client desires. Corresponds to Dask's update_graph and _create_taskstate_from_graph. An update is first
 // validated and converted to a "plan" (graph-plan.ts). A repeated update from an acme client is only
 // acknowledged.
+//
+// `receiveGraph` handles the message and calls `applyPlan`. That applies a small plan at once, and queues a large
+// one in parts for `applyPart`. Both end in `applyTasks`, which lists the stages.
 import { lostInputsReason, ownKey, type TaskKey, wireKey } from "@acme/protocol";
 import type { UpdateGraph } from "../events.js";
 import { coreLimits } from "../limits.js";
@@ -138,6 +141,7 @@ function acknowledge(turn: Turn, client: ClientState, sequence: number): void {
   if (client.acme > 0) sendToClient(turn, client, { op: "graph-received", sequence });
 }
 
+/** Creates, links and starts a plan's tasks. Those that depend on a missing key are "lost", and are cancelled. */
 function applyTasks(turn: Turn, client: ClientState, plan: GraphPlan): void {
   const inputs = plan.externals.map((key) => findTask(turn, key));
   const exists = (key: TaskKey) =>
@@ -246,8 +250,8 @@ function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Crea
  * that they run before other tasks of the parent's priority.
  */
 function nestedOrder(parent: Task, { keys, part }: GraphPlan): number {
-  const { before, of } = part ?? { before: 0, of: keys.length };
-  return parent.order - nestedStep(of) * (of - before);
+  const { before, of: total } = part ?? { before: 0, of: keys.length };
+  return parent.order - nestedStep(total) * (total - before);
 }
 
 /**
@@ -259,8 +263,10 @@ function markNested(task: Task, parent: Task): void {
   if (isNative(task) && !hasFlag(parent, flag.postponed)) task.userPriority += parent.userPriority;
 }
 
+/** The spacing of `order` among `count` subtasks, which together span 1 / `nestedPerOrder`. */
 const nestedStep = (count: number): number => 1 / (coreLimits.nestedPerOrder * count);
 
+/** Returns the number of dependencies of the plan's task at `index`. */
 const rowLength = ({ rows }: GraphPlan, index: number): number =>
   rows === null ? 0 : (rows.offsets[index + 1] as number) - (rows.offsets[index] as number);
 

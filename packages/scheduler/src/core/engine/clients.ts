@@ -1,5 +1,9 @@
 // Registers and removes clients, and handles their stream messages, like Dask's add_client and client
 // handlers. Work beyond a step's budget of keys waits in the queues of client-backlog.ts.
+//
+// In order: connecting and leaving (`registerClient`, `dropClient`), queued work (`processBacklog`), messages
+// (`onClientMessage` and its table of handlers), and keys that features keep alive (`retainFor`, `releaseFor`).
+// `client.acme` is 0 for a Dask client, and a `link` of -1 means that there is no connection.
 
 import {
   acmeProtocol,

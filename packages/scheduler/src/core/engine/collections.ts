@@ -1,6 +1,8 @@
 // Containers that scale to millions of tasks. A relation links an object to others, and allocates a
 // container only when needed, because a one-element Set is half the size of a task. Tables and sets are
 // sharded, because resizing a Map or Set with millions of entries blocks for a second.
+//
+// In order: `Relation` and its functions, `PriorityHeap`, `TaskTable`, `TaskSet`, and `rotate`.
 import type { TaskKey } from "@acme/protocol";
 
 /** null, one item, a small array, or a Set above {@link maxArrayLength}; items are never arrays. */
@@ -85,6 +87,7 @@ export function copyItems<T extends object>(relation: Relation<T>): T[] {
   return relation instanceof Set || Array.isArray(relation) ? [...relation] : [relation];
 }
 
+/** A binary min-heap, used through `heapPush` and `heapPop`. `orders[i]` is the sort value of `items[i]`. */
 export class PriorityHeap<T> {
   orders: number[] = [];
   items: T[] = [];

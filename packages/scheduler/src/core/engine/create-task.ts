@@ -1,6 +1,9 @@
 // Creates and removes tasks, along with their groups, prefixes and constraints (restrictions on where they
 // may run). Tasks with one prefix share a duration estimate, as with Dask's TaskPrefix. A new task is
 // `released` until the caller starts it.
+//
+// `createTask` and `dropTask` are the entry points. A new task's group comes from a `GroupFinder`, and its
+// constraint from `internConstraint`.
 
 import { type ConstraintSpec, keySplit, ownKey, type TaskKey, wireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";

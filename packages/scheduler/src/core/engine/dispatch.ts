@@ -1,5 +1,8 @@
 // Moves a task to `processing` and sends it to the worker chosen by policy/place.ts. The task's "template"
 // (its function and shared arguments) is sent first, unless the worker has it cached.
+//
+// The entry point is `dispatch`. The rest of the file builds the `compute-task` message, and then manages each
+// worker's cache of templates.
 import {
   assert,
   Pickled,
@@ -36,6 +39,7 @@ export function dispatch(turn: Turn, task: Task, worker: WorkerState): void {
 
 /** Adds a task to a worker's load and sends it there, at dispatch or after a steal. */
 export function assignAndSend(turn: Turn, task: Task, worker: WorkerState): void {
+  // A suspect was on a worker that died. It now gets a process to itself, or else the whole worker.
   const isSuspect = hasFlag(task, flag.suspect);
   const isolated = isSuspect && canIsolate(task, worker);
   if (isSuspect && !isolated) worker.reservedFor = task;

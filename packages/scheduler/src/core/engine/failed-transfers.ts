@@ -1,6 +1,9 @@
 // Handles dependencies that cannot be transferred, because Python cannot pickle or unpickle them or their
 // holders are unreachable. Such a value is pinned: its dependents run on a worker that holds it, or fail.
 // On Dask's scheduler they would wait forever.
+//
+// `onTransferError` (an exception) and `onTransferMissed` (no holder delivered) handle the workers' reports and pin
+// the value. Placement and stealing then consult `pinnedWorker` and `hasPinnedInput`.
 import { coreLimits } from "../limits.js";
 import { has, itemsOf, sizeOf } from "./collections.js";
 import { transferFailed } from "./errors.js";

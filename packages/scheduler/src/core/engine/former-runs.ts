@@ -1,6 +1,10 @@
 // Tracks "former runs": tasks that a worker is already running when it registers, after losing its
 // connection or scheduler. The run continues, and its result is kept until the task is assigned to that
 // worker again. It is dropped if the task runs elsewhere, if it fails, or if no client requests it in time.
+//
+// "Run" here means one attempt of a task, not a map's run. `adoptRunningTasks` records the runs at registration.
+// Placement asks `formerWorker` where a task is already running, and `adoptRun` reuses its run id at dispatch. The
+// remaining handlers deal with runs that end or expire before that.
 import { type RunId, type TaskKey, taskKey } from "@acme/protocol";
 import type { WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
@@ -49,6 +53,7 @@ function dropRun(turn: Turn, key: TaskKey, run: FormerRun): void {
   if (!holdsReplica) freeKey(turn, run.worker, key);
 }
 
+/** Frees a run on its worker, like `dropRun`, and also deletes the scheduler's record of it. */
 function forgetRun(turn: Turn, key: TaskKey): void {
   const run = turn.state.formerRuns.get(key);
   if (run === undefined) return;

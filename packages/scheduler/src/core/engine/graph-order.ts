@@ -2,6 +2,10 @@
 // results are consumed and freed before more are produced. The graph is walked depth first from its
 // outputs, heaviest branch first, as in register allocation. This takes O(n log n), and is skipped for
 // graphs without edges.
+//
+// The entry point is `staticOrder`. A branch's weight is the peak number of results held while computing it.
+// `lostTasks`, at the end, uses the same edge format to find the tasks whose inputs are missing. In that format
+// (`DependencyRows`), the dependencies of task `i` are `indices[offsets[i]]` up to `indices[offsets[i + 1] - 1]`.
 
 import type { DependencyRows, TaskKey } from "@acme/protocol";
 
@@ -48,6 +52,10 @@ function sortInnerEdges(size: number, rows: DependencyRows): InnerEdges | null {
   return sortRows(size, rows, dependentCounts, unmetCounts);
 }
 
+/**
+ * Visits the tasks in topological order, so that the weights of a task's dependencies are known when its row is
+ * sorted. `unmetCounts` holds each task's number of unvisited dependencies, and is counted down.
+ */
 function sortRows(
   size: number,
   { offsets, indices }: DependencyRows,

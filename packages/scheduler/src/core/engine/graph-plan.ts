@@ -4,6 +4,9 @@
 // Also splits large plans into parts, in execution order, omitting tasks that no desired key needs. Tasks
 // needed by later parts are kept alive and started immediately, so that the last part costs no more than
 // the first.
+//
+// `planNative` does the first job ("native" means from an acme client). `splitGraph` and `planForPart` do the
+// second.
 
 import {
   type DependencyRows,

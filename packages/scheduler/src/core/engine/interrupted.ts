@@ -1,6 +1,9 @@
 // Handles tasks whose execution was interrupted. Tasks on a lost worker become "suspects" and are retried
 // alone, because a crash can only be blamed on a task that was alone in its process. A worker that
 // reconnects continues its running tasks, so that hours of work are not repeated elsewhere.
+//
+// `onWorkerDied` and `onExecutorDied` retry or fail a task. `queueForOwnWorker` and `placeSuspects` find a worker
+// for a suspect that cannot get a process to itself. `assignRunningTasks` handles the reconnect.
 import { coreLimits } from "../limits.js";
 import { onLoadChanged } from "../policy/open-workers.js";
 import { dispatch } from "./dispatch.js";

@@ -1,4 +1,6 @@
-// What tasks demand of a worker's threads and resources, one by one and in total.
+// The records with which the scheduler limits the unfinished work sent to a worker (its "prefetch window"). Each
+// task has a `Demand`. A worker's `Load` sums them, in one `Usage` for its threads and one per resource.
+// policy/window.ts does the arithmetic.
 
 /** A task's share of a prefetch window. Estimated at dispatch, and later subtracted unchanged. */
 export interface Demand {

@@ -2,6 +2,9 @@
 // be millions of tasks, so each task field is one word, and rarely used fields are in `extras`.
 // A "step" handles one batch of events. A worker's "window" is the work sent to it that has not finished. A
 // "template" is a function with its shared arguments, and a "slab" holds the run specs of many tasks.
+//
+// In order: `Task`, `WorkerState`, graph updates (`GraphPlan`), `ClientState`, what tasks share (`TaskPrefix`,
+// `TaskGroup`, `Constraint`), and the indexes used for placement (`WorkerBuckets`, `ReadyQueue`).
 import {
   type ClientId,
   type ClientToScheduler,
@@ -32,7 +35,9 @@ export interface Processing {
   demand: Demand;
   /** An input that the worker failed to fetch, and when it first reported that. */
   missingInput: { readonly input: Task; readonly sinceMs: number } | null;
+  /** True if the task runs in a process of its own, because it is suspected of causing a crash. */
   isolated: boolean;
+  /** True if the task has seceded: it keeps running, but has given up its thread. */
   longRunning: boolean;
   /** When the task seceded, or Infinity if it has not. */
   secededAtMs: number;
@@ -63,6 +68,7 @@ export class TaskExtras {
   metadata: unknown = null;
 }
 
+/** One task, from `createTask` until it is forgotten. task-states.ts lists the states that it passes through. */
 export class Task {
   state: TaskStateName = "released";
   /** Increases across all graphs. Within a user priority, lower values run first. */
@@ -123,6 +129,7 @@ interface WorkerTemplate {
   readonly bytes: number;
 }
 
+/** One registration of a worker. A worker that reconnects gets a new object. */
 export class WorkerState {
   readonly address!: WorkerAddress;
   readonly host!: string;
@@ -233,7 +240,7 @@ export interface GraphSplit {
   readonly isDesired: Uint8Array;
   /** The indices of the tasks needed for the desired keys, in the order they are applied. */
   readonly order: Uint32Array;
-  /** Each task's position in `order`, or `nowhere` if the task is not needed. */
+  /** Each task's position in `order`, or 0xffffffff if the task is not needed. */
   readonly positionOf: Uint32Array;
   /** Maps each position to its last dependent's position (its own if it has none). Null without edges. */
   readonly lastUse: Uint32Array | null;
@@ -249,10 +256,12 @@ export type ClientWork =
   /** Blocks the queue until the feature that added this item removes it. */
   | { readonly type: "blocked"; readonly by: number };
 
+/** A client. An acme client keeps this object if it reconnects in time. */
 export class ClientState {
   readonly id: ClientId;
   /** The connection, or −1 for a disconnected client or a pseudo-client. */
   link: Link = -1;
+  /** The client's version of acme's protocol extensions, or 0 for a Dask client. */
   acme = 0;
   /** The Dask version of a Python client. */
   dask: string | null = null;
@@ -284,6 +293,7 @@ export class ClientState {
   }
 }
 
+/** Statistics of the tasks whose keys have the same prefix, which usually means the same function. */
 export class TaskPrefix {
   readonly name: string;
   /** The average task duration in microseconds, or −1 if unknown. */
@@ -312,6 +322,7 @@ export class TaskPrefix {
   }
 }
 
+/** Tasks whose tuple keys have the same first element, or else the same prefix. Used to detect root tasks. */
 export class TaskGroup {
   readonly name: string;
   readonly prefix: TaskPrefix;
@@ -326,6 +337,7 @@ export class TaskGroup {
   }
 }
 
+/** One set of restrictions on where tasks may run, shared by all tasks that have it, with their queue. */
 export class Constraint {
   readonly id: string;
   readonly spec: ConstraintSpec;
@@ -364,6 +376,7 @@ function buildAnnotations(spec: ConstraintSpec): Map<string, unknown> {
   return annotations;
 }
 
+/** The workers that have room for tasks, grouped by how full their windows are (see policy/open-workers.ts). */
 export class WorkerBuckets {
   sets: Set<WorkerState>[] = Array.from({ length: loadBuckets + 1 }, () => new Set());
   size = 0;
@@ -378,6 +391,7 @@ export interface PriorityLevel {
   heap: PriorityHeap<Task>;
 }
 
+/** Ready tasks in priority order. policy/ready-queue.ts has the operations. */
 export class ReadyQueue {
   /** One level per user priority, highest first. It is a heap because every task may have a different priority. */
   levels = new PriorityHeap<PriorityLevel>();

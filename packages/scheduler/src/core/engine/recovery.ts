@@ -1,6 +1,10 @@
 // Rebuilds the state after a scheduler restart. Workers report the results that they hold, and clients
 // resubmit their graphs. Client messages are held back during a short "settling" period, so that the
 // workers report first and their results are not recomputed.
+//
+// In order: settling (`beginSettling`, `isSettling`), recording the reported results (`recordRecovered`), and
+// matching them to resubmitted tasks (`attachRecovered`, `findTask`). Results that no client claims in time are
+// freed by `dropRecovered`.
 
 import { type TaskKey, taskKey, type WireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";

@@ -1,5 +1,8 @@
 // Tracks which workers hold which results, and the bytes stored per worker. Also maintains the list of
 // results that must be copied off retiring workers.
+//
+// `addReplica` and `removeReplica` only update the records. Use `dropReplica` when a copy is lost, since it also
+// releases a task that has no copy left.
 import { taskKey, type WireKey } from "@acme/protocol";
 import { resultSizeBytes } from "../policy/estimates.js";
 import {
@@ -76,6 +79,7 @@ function recordReplicated(turn: Turn, task: Task, newHolder: WorkerState): void 
   if (newHolder.acme === 0 || other?.acme === 0) turn.state.replicated.add(task);
 }
 
+/** Lists a result for copying (in `rescues`) if only retiring workers hold it, and unlists it otherwise. */
 function updateRetirementCopies(turn: Turn, task: Task): void {
   const retiring = turn.state.retiring;
   let hasSafeReplica = false;

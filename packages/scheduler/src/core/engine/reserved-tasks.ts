@@ -1,6 +1,9 @@
 // Tasks that may still be running in a batch job whose worker is not connected, because the job is suspended or
 // cannot be reached. A second attempt would write the same files, so such a task waits in `no-worker` until
 // the worker returns with it, the worker returns without it, or the queue reports that the job has ended.
+//
+// `recordRunningJobs` and `reserveIfUnresponsive` reserve such tasks, placement checks `isReserved`, and
+// `releaseReserved` ends the wait.
 import { jobOfWorker, type TaskKey, taskKey } from "@acme/protocol";
 import type { CoreRequest } from "../events.js";
 import { coreLimits } from "../limits.js";

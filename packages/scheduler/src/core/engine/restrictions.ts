@@ -1,6 +1,9 @@
 // Handles changes to restrictions and resources, and tasks without an eligible worker. Tasks with equal
 // restrictions share a "constraint". Clients are warned if their tasks need a worker of another language,
 // or if no worker will ever start. Such tasks fail after Dask's no-workers-timeout, if that is set.
+//
+// In order: changes (`setResources`, `setRestrictions`), the warning (`warnOfMissingLanguages`), the timeout
+// (`failUnrunnable`), and cluster managers' reports of workers that are still to start (`expectWorkers`).
 import { taskKey, type WireKey } from "@acme/protocol";
 import type { CoreRequest } from "../events.js";
 import { coreLimits } from "../limits.js";
@@ -158,6 +161,7 @@ function interestedClients(task: Task): Set<ClientState> {
   return clients;
 }
 
+/** Fails the tasks that have had no eligible worker for longer than the no-workers-timeout. */
 export function failUnrunnable(turn: Turn): void {
   const timeoutMs = turn.state.settings.noWorkersTimeoutMs;
   if (timeoutMs === null) return;
@@ -175,6 +179,7 @@ export function failUnrunnable(turn: Turn): void {
   runTransitions(turn);
 }
 
+/** Does the same for `queued` tasks, which are timed per queue instead of per task. */
 function failStarved(turn: Turn, constraint: Constraint, timeoutMs: number): void {
   const starved = constraint.queue.size > 0 && validWorkers(turn.state, constraint).size === 0;
   if (!starved) {

@@ -1,6 +1,9 @@
 // Stores run specs as opaque bytes. Similar tasks from acme clients share a "template" (their function and
 // common arguments), and their own arguments are packed into one buffer, called a "slab". Tasks from Python
 // clients have one pickle each.
+//
+// A run spec is what a worker needs to execute a task: its function and arguments. `RunSpecStore` holds the bytes,
+// with the subclasses `Slab` for acme clients and `PickledSpecs` for Python clients.
 import {
   type PayloadHeader,
   Pickled,
@@ -10,6 +13,7 @@ import {
 } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 
+/** A function with its shared arguments. It is stored once, until the last slab that uses it is gone. */
 export class Template {
   readonly id: string;
   readonly name: string;

@@ -1,6 +1,9 @@
 // The scheduler's central state: tables, indexes, counters, and recent transitions and log lines. Only code
 // under core/ modifies it, and other code reads it through `view.ts`. Features such as locks and shuffles
 // add their own state in features/scheduler-state.ts.
+//
+// `EngineState` comes first. It is followed by its parts: settings, counters, the story (a log of transitions), log
+// lines, and the records of retirement and recovery.
 import type { ClientId, RunId, TaskKey, WorkerAddress } from "@acme/protocol";
 import type { Link } from "../events.js";
 import { coreLimits, type SchedulerOptions } from "../limits.js";
@@ -27,7 +30,9 @@ export class EngineState {
   settings: Settings;
   /** Latest time seen; time never goes back. */
   nowMs: number;
+  /** The state of the generator behind `randomBelow`. */
   random: number;
+  /** This and the next three count up, to number stimuli (causes of transitions), attempts, tasks and RPCs. */
   stimuli = 0;
   runs = 0;
   nextOrder = 0;
@@ -154,6 +159,7 @@ export function countsByStateName(counts: readonly number[]): Record<TaskStateNa
   return Object.fromEntries(entries) as Record<TaskStateName, number>;
 }
 
+/** A ring buffer of the latest transitions, with one array per field. `next` is the position to write next. */
 class Story {
   keys: (TaskKey | undefined)[] = [];
   from: (TaskStateName | undefined)[] = [];

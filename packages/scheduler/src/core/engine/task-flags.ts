@@ -1,4 +1,5 @@
-// The states and flags of a task, which share one word of it.
+// The names and numeric codes of a task's states, and the bits of `Task.flags`. The flags share one number with the
+// task's recommended state, to keep tasks small.
 
 export const stateNames = [
   "released",

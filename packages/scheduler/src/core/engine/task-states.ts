@@ -1,6 +1,9 @@
 // Dask's table of task state transitions, and the primitives for changing a task's state. States are
 // recommended here and applied in transitions.ts. Ready tasks are only collected, and place.ts assigns them
 // at the end of the step.
+//
+// Most code calls `recommend` and then `runTransitions`. `enterState` performs one checked and recorded transition,
+// and `changeState` only sets the state and the counters.
 import { assert } from "@acme/protocol";
 import { itemsOf } from "./collections.js";
 import type { Task, TaskPrefix } from "./model.js";
@@ -41,6 +44,7 @@ export function transitionIndex(from: TaskStateName, to: TaskStateName): number 
 /** Whether a number made by {@link transitionIndex} stands for an edge of the table. */
 export const isAllowedTransition = (index: number): boolean => allowedTransitions[index] === true;
 
+/** The bits of `Task.flags` that hold a recommendation: 0 for none, a state's code plus 1, or `releaseCode`. */
 export const recommendationMask = 15 << recommendationShift;
 
 /** The recommendation code for "release the task unless it is needed". */

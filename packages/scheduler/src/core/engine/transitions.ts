@@ -1,5 +1,8 @@
 // Applies recommended states, last in, first out, until none remain. A transition changes one task, and may
 // recommend states for others. There is one function per target state, like Dask's _transition_* functions.
+//
+// The main entry point is `runTransitions`. `transition` moves one task at once, `toMemory` handles a finished
+// task, and `retry` restarts failed ones. A failed task's `blame` is the task that caused its error.
 import { assert, lostInputsReason, type WorkerToScheduler } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 import { recall, recallDependents, recordNewDependent, startSentAhead } from "../policy/chains.js";

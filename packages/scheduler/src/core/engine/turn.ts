@@ -21,8 +21,8 @@ import { addNotice, type EngineState } from "./state.js";
 import type { TaskStateName } from "./task-flags.js";
 
 /** The handlers of one hook, in call order. Each may require a state type with its feature's fields. */
-type Listeners<Told extends unknown[]> = readonly {
-  handle(turn: Turn, ...args: Told): void;
+type Listeners<Args extends unknown[]> = readonly {
+  handle(turn: Turn, ...args: Args): void;
 }["handle"][];
 
 /** The hooks through which the engine calls the features. features/table.ts supplies the handlers. */
@@ -69,6 +69,7 @@ export type RunEnd = Extract<WorkerToScheduler, { op: "task-finished" | "task-er
 
 /** The engine's state, together with the feature hooks. */
 export type FullState = EngineState & { readonly features: Features };
+/** A turn whose state also has the fields that a feature adds. */
 export type TurnWith<Added> = Turn<FullState & Added>;
 
 export class Turn<State extends FullState = FullState> {

@@ -32,10 +32,10 @@ export function versionRefusal(
   peer: { readonly acme: number; readonly versions: PeerVersions },
 ): string | null {
   if (peer.acme === 0) return oldDaskRefusal(role, peer.versions.dask ?? null);
-  const [ofPeer, own] = [peer.versions.acme, state.settings.versions?.acme ?? null];
-  return ofPeer === null || own === null || ofPeer === own
+  const [peerRelease, ownRelease] = [peer.versions.acme, state.settings.versions?.acme ?? null];
+  return peerRelease === null || ownRelease === null || peerRelease === ownRelease
     ? null
-    : otherReleaseText(role, ofPeer, own);
+    : otherReleaseText(role, peerRelease, ownRelease);
 }
 
 /** Returns the version warning for a worker, or null if there is none. */
@@ -61,6 +61,7 @@ export function clientWarning(state: EngineState, versions: PeerVersions): strin
   const workerCounts = new Map<string, number>();
   for (const worker of state.workers.values()) {
     if (worker.acme === 0) continue;
+    // "%" is a placeholder, which is replaced below with the number of workers that have this difference.
     const difference = describeDifference(versions, worker.versions, "%");
     if (difference !== null) workerCounts.set(difference, (workerCounts.get(difference) ?? 0) + 1);
   }

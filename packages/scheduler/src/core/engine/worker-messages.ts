@@ -4,6 +4,9 @@
 //
 // A task is "sent ahead" if it goes to a worker that is still computing its inputs. To "recall" the task is
 // to take it back (see policy/chains.ts).
+//
+// In order: stream messages (`onWorkerMessage` and its table of handlers), heartbeats (`onHeartbeat`), and silent
+// workers (`probeUnresponsive`, `removeUnresponsive`).
 import { type TaskKey, taskKey, type WireKey, type WorkerToScheduler } from "@acme/protocol";
 import type { Link, RequestId } from "../events.js";
 import { coreLimits } from "../limits.js";
@@ -323,6 +326,7 @@ export function removeUnresponsive(turn: Turn): void {
   const state = turn.state;
   const ttlMs = state.settings.workerTtlMs;
   if (ttlMs === null || state.workers.size === 0) return;
+  // Allow at least ten heartbeat intervals, converted from seconds.
   const allowedMs = Math.max(ttlMs, 10_000 * heartbeatIntervalS(state.workers.size));
   if (turn.nowMs >= state.nextSilenceCheckMs) {
     let oldestMs = turn.nowMs;

@@ -1,6 +1,9 @@
 // Handles worker registration, status changes, retirement and loss, like Dask's add_worker, remove_worker
 // and retire_workers. A retiring worker's unique results are copied to other workers first. A worker that
 // registers with an existing address, or with an existing name and nanny, replaces the old worker.
+//
+// In order: `registerWorker`, `onStatusChange`, `removeWorker`, and retirement, which `beginRetirement` starts and
+// `advanceRetirements` continues in each step.
 
 import {
   acmeProtocol,
@@ -262,6 +265,7 @@ type RetirementOptions = Pick<
   "close" | "remove" | "drain" | "untaken" | "isSelfInitiated" | "jobWorkers"
 >;
 
+/** Stops giving a worker tasks, and lists the results to copy. A repeated request only updates the options. */
 export function beginRetirement(turn: Turn, worker: WorkerState, options: RetirementOptions): void {
   const existing = turn.state.retiring.get(worker);
   if (existing !== undefined) {
@@ -367,6 +371,7 @@ function acquireReplicasMessage(
   return { op: "acquire-replicas", who_has, nbytes, stimulus_id };
 }
 
+/** Abandons a retirement and also tells the worker to resume work. */
 function cancelRetirement(turn: Turn, worker: WorkerState): void {
   abandonRetirement(turn, worker);
   // A worker that was already retired gets no tasks, so it would wait forever if told to run.

@@ -64,6 +64,7 @@ export class SchedulerState extends EngineState {
 
 export type Turn = TurnOf<SchedulerState>;
 
+/** A table with a handler for each request of Dask's extensions. `Rest` types the handlers' further arguments. */
 export type Extension<Rest extends unknown[]> = {
   [O in ExtensionRequest["op"]]: (turn: Turn, pending: PendingRequestOf<O>, ...rest: Rest) => void;
 };

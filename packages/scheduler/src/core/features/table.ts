@@ -1,6 +1,9 @@
 // Connects the "features" (locks, shuffles, dashboard records and so on) to the "engine" (basic task
 // scheduling), by listing the handlers of each hook, event and request in call order. To add a feature,
 // write its file, list its functions here, and add its fields to `scheduler-state.ts`.
+//
+// `newState` creates a scheduler's state with these handlers. `features` lists the hooks, and dispatches to the
+// four tables below it: events, client messages, requests, and the requests of Dask's extensions.
 import { type ExtensionRequest, mapTasksTopic, taskKey } from "@acme/protocol";
 import type { ClientState } from "../engine/model.js";
 import { addKeys } from "../engine/replicas.js";

@@ -1,4 +1,6 @@
-// Ends the requests that wait for a lock, an event or a value, when they time out or are withdrawn.
+// Ends requests that are still waiting for their reply, when they time out, are withdrawn, or lose their caller.
+// There are two kinds. `updateExtensions` checks those that wait for a lock, an event or a value (waiting.ts).
+// `updateParked` checks long operations, such as restarts and scatters (parked.ts).
 
 import { rejectRequest, reply, wakeBy } from "../engine/turn.js";
 import type { RequestId } from "../events.js";

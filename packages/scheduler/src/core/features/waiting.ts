@@ -1,6 +1,9 @@
 // State and helpers shared by Dask's scheduler extensions (variables, queues, events, locks and datasets):
 // names, stored values, size limits and waiting requests. Each extension decides what its requests wait
 // for, and how they time out.
+//
+// In order: the state (`Extensions`), wait queues and timeouts (`park`, `unpark`, `nextOverdue`), stored values and
+// their limits, names, and consistency checks. Despite its name, `park` is unrelated to parked.ts.
 import {
   assert,
   type ClientId,
@@ -97,6 +100,7 @@ interface Dataset {
   data: Serialized | Pickled;
 }
 
+/** The state of all extensions. `flags` holds Dask's events, and `tokens` numbers the reads of variables. */
 export class Extensions {
   /** All waiting requests. `deadlines` orders them by timeout, and may have stale entries. */
   waiting: Map<RequestId, PendingRequest> = new Map();

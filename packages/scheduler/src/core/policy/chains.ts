@@ -1,6 +1,9 @@
 // Sends chains of tasks ahead. A task's only dependent goes to the same acme worker before it is ready, if
 // all its inputs will be there, so that the worker can continue without a round trip. On the scheduler it
 // stays `waiting` until its inputs exist, and is recalled if its predecessor leaves that worker unfinished.
+//
+// `sendAhead` sends the tasks at the end of a step. Each is later either started (`startSentAhead`) or taken back
+// (`recall`).
 import { firstItem, has, itemsOf, sizeOf } from "../engine/collections.js";
 import { sendComputeTask } from "../engine/dispatch.js";
 import type { WorkerState } from "../engine/model.js";

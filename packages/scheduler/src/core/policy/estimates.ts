@@ -1,5 +1,8 @@
 // Estimates a task's duration, memory use and input transfer time. As in Dask, durations are moving
 // averages per key prefix.
+//
+// In order: durations (`durationUs`), sizes and the test for root tasks (`isRoot`), and transfer times
+// (`transferUs`). Names that end in `Us` are in microseconds.
 import { firstItem, has, itemsOf, sizeOf } from "../engine/collections.js";
 import type { WorkerState } from "../engine/model.js";
 import { hasFlag, type Task, type TaskPrefix } from "../engine/model.js";

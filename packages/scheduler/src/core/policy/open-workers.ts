@@ -1,6 +1,8 @@
 // Indexes the "open" workers, which have room for a root task (a task with no or few inputs), so that the
 // least loaded is found without a scan. Bucket 0 holds idle workers, and bucket n those whose prefetch
 // window (window.ts) is up to n/16 full. Corresponds to Dask's idle and saturated sets.
+//
+// `pickOpenWorker` queries the index, and `onLoadChanged` keeps it current.
 import { getOrInsert } from "@acme/runtime/values";
 import type { WorkerState } from "../engine/model.js";
 import { type Constraint, loadBuckets, WorkerBuckets } from "../engine/model.js";
@@ -39,6 +41,7 @@ export function onLoadChanged(state: EngineState, worker: WorkerState): void {
   else open.size -= 1;
 }
 
+/** Returns the bucket in which a worker belongs, or -1 if it takes no root task now and so is not indexed. */
 export function loadBucket(worker: WorkerState): number {
   if (!acceptsTasks(worker)) return -1;
   const depth = rootDepth(worker);

@@ -33,7 +33,7 @@ interface Victim {
   readonly size: number;
   /** Returns the movable tasks in execution order. Thieves remove stolen tasks from this array. */
   tasks(thief: WorkerState): Task[];
-  /** Estimates when a task would start on the victim, with `backlogAhead` tasks ahead of it. */
+  /** Estimates when a task would start on the victim, with `aheadCount` tasks ahead of it. */
   startUs(task: Task, aheadCount: number): number;
 }
 

@@ -1,6 +1,10 @@
 // The prefetch window limits the work that is sent to a worker in advance, by time, task count and bytes. A
 // worker's threads share one window, and each resource has its own. Dask counts only threads, so it sends
 // eight GPU tasks to a worker with eight threads and a single GPU.
+//
+// `estimateDemand` says how much of a window a task takes, `addDemand` books it, and `hasCapacity` says whether
+// another task fits. A `depth` above 1 enlarges the window by that factor. The predicates after it cover special
+// cases.
 
 import { type Demand, Load, Usage } from "../engine/load.js";
 import type { WorkerState } from "../engine/model.js";

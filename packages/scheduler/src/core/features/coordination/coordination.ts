@@ -1,6 +1,9 @@
 // Synchronization primitives for clients: events (called flags here), semaphores, and multi-locks, which
 // acquire several names together. A lock is a semaphore with one lease. Corresponds to Dask's
 // EventExtension, SemaphoreExtension and MultiLockExtension.
+//
+// The file has three sections in that order. Each exported handler serves one request (see ../table.ts), except for
+// `expireLeases` and the `end…` functions, which clean up after a wait that timed out or was cancelled.
 import { assert, type WireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import { hasPredecessor } from "../../engine/recovery.js";
@@ -93,6 +96,8 @@ export function endEventWait(
   }
   if (hasTimedOut) reply(turn, pending.requestId, false);
 }
+
+// Semaphores. A client holds a lease, which expires unless the client refreshes it.
 
 const findSemaphore = (turn: Turn, name: WireKey): Semaphore | undefined =>
   turn.state.extensions.semaphores.get(toName(name));
@@ -316,6 +321,8 @@ export function expireLeases(turn: Turn): void {
   }
   if (extensions.leased.size > 0) wakeBy(turn, extensions.nextLeaseCheckMs);
 }
+
+// Multi-locks. Each name has a queue of holders, and the first in the queue holds that lock.
 
 export function acquireLocks(turn: Turn, pending: PendingRequestOf<"multi_lock_acquire">): void {
   const { extensions } = turn.state;

@@ -1,6 +1,9 @@
 // Published datasets: named collections whose keys are kept alive, like Dask's PublishExtension. A request
 // that changes them waits for a flush marker on the client's stream, so that earlier messages are handled
 // first.
+//
+// `changeDatasets` receives the request and `onFlushMarker` the marker, in either order. Whichever comes second
+// applies the change. `listDatasets` and `getDatasets` reply at once.
 import { type ClientId, ownKey, taskKey, wireKey } from "@acme/protocol";
 import { releaseFor, retainFor } from "../../engine/clients.js";
 import type { ClientState } from "../../engine/model.js";

@@ -1,6 +1,9 @@
 // Named variables and queues shared by all clients, like Dask's VariableExtension and QueueExtension. A
 // stored future is kept alive by a "pseudo-client", a client record without a connection. After a real
 // client reads the future, it stays alive at least until that client confirms receipt.
+//
+// `putValue` serves both kinds and comes first, followed by variables (from `setVariable`) and queues (from
+// `createQueue`). ../table.ts maps requests to these handlers.
 import { type ClientId, type TaskKey, taskKey, type WireKey, wireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import { releaseFor, retainFor, transferToClient } from "../../engine/clients.js";

@@ -1,5 +1,7 @@
 // An event log by topic, like Dask's EventBroker. Workers, clients and the scheduler publish events, which
 // are forwarded unchanged to subscribed clients. The history of each topic is bounded.
+//
+// `logEvent` publishes an event, and `handleLogEvent` does so for a client's request after checking its size.
 import { Pickled, Serialized, WholeFloat } from "@acme/protocol";
 import type { ClientState } from "../../engine/model.js";
 import { log, rejectRequest, reply, sendToClient, type TurnWith } from "../../engine/turn.js";

@@ -2,6 +2,9 @@
 // value in a tree, where every copy is a source for the next round. `rebalance` evens out memory use,
 // starting with the workers farthest from the mean. Both work in rounds of RPCs, and start a round when the
 // previous one is answered.
+//
+// A request is "parked" (../parked.ts) until its last round ends, and `onCopyAnswered` handles each worker's reply.
+// In order: the RPCs that both use, `replicate`, `rebalance`, and the planning of its moves (`planMoves`).
 
 import { type TaskKey, taskKey, type WireKey, type WorkerAddress, wireKey } from "@acme/protocol";
 import { addTo, orElse } from "@acme/runtime/values";

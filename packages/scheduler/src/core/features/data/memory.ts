@@ -1,6 +1,10 @@
 // Tracks worker memory as Dask does: managed bytes, plus the minimum of unmanaged bytes over the last 30
 // seconds. Also samples memory for clients, and periodically drops unneeded replicas. Corresponds to Dask's
 // MemoryState, MemorySamplerExtension and ReduceReplicas.
+//
+// "Managed" bytes are stored results, and "unmanaged" bytes are the rest of the process. The three parts are
+// measuring (`recordMemory`, `processMemory`), sampling (`beginSampling`, `sampleMemory`), and dropping replicas
+// (`manageMemory`, `updateReplicas`).
 
 import { type ClientId, clientId } from "@acme/protocol";
 import { addTo, getOrInsert } from "@acme/runtime/values";
@@ -51,7 +55,7 @@ export function recordMemory({ nowMs }: Turn, worker: WorkerState): void {
   if (staleCount > 0) history.splice(0, staleCount);
 }
 
-/** dask's `optimistic` measure. */
+/** Dask's `optimistic` measure: memory use without recent unmanaged memory, which is probably temporary. */
 export const optimisticBytes = (worker: WorkerState): number => processMemory(worker).optimistic;
 
 /** Dask's memory measures, all zero. */

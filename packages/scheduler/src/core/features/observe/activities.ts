@@ -1,6 +1,9 @@
 // Keeps the latest status of maps and batch jobs for the dashboard. Clients report them as events under the
 // topics "acme-map", "acme-map-tasks" and "acme-jobs". Any peer can log to these, so each field is validated
 // and malformed events are ignored.
+//
+// The entry point is `recordActivity`. `countRemainingCalls` and `inputsOfCall` query what it has stored, and the
+// rest of the file parses the events.
 import { keySplit, mapTasksTopic, plainNumber, taskKey } from "@acme/protocol";
 import type {
   FailedCall,
@@ -60,7 +63,7 @@ export function recordActivity(
   }
 }
 
-/** Each message has the counts so far, and the failures that are new. */
+/** Stores a map's report, which has its counts so far and only the failures since its previous report. */
 function recordMap({ state, nowMs }: Turn, fields: Fields): void {
   const reported = parseMapStatus(fields);
   if (reported === null) return;
@@ -104,6 +107,7 @@ function recordMap({ state, nowMs }: Turn, fields: Fields): void {
     longest,
   };
   keepLatest(activities.maps, reported.id, tracked, activityMaps);
+  // Keep at most `maxFailedCalls` failures across all maps, preferring the most recently updated maps.
   let remaining: number = maxFailedCalls;
   for (const map of [...activities.maps.values()].reverse()) {
     if (map.failures.size > remaining) map.failures.clear();

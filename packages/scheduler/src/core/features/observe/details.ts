@@ -1,5 +1,7 @@
 // Builds the dashboard's detail view of a task or worker: its history, the reason for its state, and
 // related tasks. Long lists are truncated or computed incrementally.
+//
+// The entry points are `taskDetails` and `workerDetails`.
 
 import { keySplit, type TaskKey, taskKey, type WireKey } from "@acme/protocol";
 import type {

@@ -1,6 +1,8 @@
 // Describes the state for people: explains why a task is not running, and builds state dumps in the format
 // of Dask's cluster dumps. Long parts of a dump are generated during encoding, so it is not an atomic
 // snapshot. Programs must not depend on the wording.
+//
+// The file has two independent halves: `explain`, with one helper per task state, and `dump`.
 import { LongValue, type TaskKey, type WireKey, wireKey } from "@acme/protocol";
 import { itemsOf, sizeOf } from "../../engine/collections.js";
 import type { WorkerState } from "../../engine/model.js";

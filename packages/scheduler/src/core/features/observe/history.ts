@@ -1,5 +1,7 @@
 // Time series of cluster and worker metrics, sampled at heartbeats. Each has a fixed capacity. When it is
 // full, pairs of samples are merged, so that it always covers the whole lifetime.
+//
+// `takeDueSamples` records them, and `clusterHistory` or `Samples.since` reads them.
 import type { History } from "@acme/protocol/dashboard";
 import { getOrInsert } from "@acme/runtime/values";
 import type { WorkerState } from "../../engine/model.js";

@@ -32,6 +32,7 @@ function startedTasks(
   return processing.size === 1 ? [...processing].map((task) => ({ task, startMs })) : [];
 }
 
+/** Reports the tasks that a removed worker had started, and holds them back if its job may still run them. */
 export function recordInterrupted(turn: Turn, lostWorker: WorkerState): void {
   const { address: worker } = lostWorker;
   const nowMs = turn.nowMs - turn.state.settings.startedMs;
@@ -48,6 +49,7 @@ export function recordInterrupted(turn: Turn, lostWorker: WorkerState): void {
   }
 }
 
+/** Reports a task whose process or thread died, although the worker itself survived. */
 export function reportWorkerDeath(
   turn: Turn,
   { key }: Task,

@@ -38,7 +38,7 @@ export class MapTasks {
     if (this.#chars > coreLimits.mapTasksChars) this.#thinOut();
   }
 
-  /** Keeps the bars that people click on: the latest and the slowest, in a third of the room each. */
+  /** Keeps only the latest and the slowest tasks, each up to a third of the size limit. */
   #thinOut(): void {
     const latest = [...this.#tasks.values()].reverse();
     const slowest = latest.toSorted((a, b) => b.longestMs - a.longestMs);

@@ -1,5 +1,8 @@
 // Tracks how many of the tasks needed for a set of keys are done, for progress bars. The unfinished tasks
 // are polled periodically. Corresponds to Dask's Progress and MultiProgress.
+//
+// `watch` adds a subscriber, and `reportProgress` polls in each step where a report is due. The counting itself is
+// in `beginProgress` and `updateProgress`.
 import { keySplit, type TaskKey, type WireKey } from "@acme/protocol";
 import { itemsOf } from "../../engine/collections.js";
 import type { Task } from "../../engine/model.js";

@@ -1,6 +1,9 @@
 // Records ended task runs on request: where and when they ran (Dask's TaskStreamPlugin), and their metadata
 // (Dask's CollectTaskMetaDataPlugin). The records are bounded, and use columns and packed strings, because
 // the original messages would take ten times as much memory.
+//
+// A "run" here is one attempt of a task. In order: the task stream (`recordRun`, `queryRuns`), the metadata
+// collectors (`startCollecting`, `stopCollecting`), and the string packing that both use (`packTexts`).
 import {
   LongValue,
   type TaskKey,
@@ -350,6 +353,7 @@ interface SelectedTasks extends Iterable<[TaskKey, number]> {
   readonly length: number;
 }
 
+/** A compact list of task keys, each with a number (see `CollectedMetadata.ended`). */
 export class EndedTasks {
   length = 0;
   parts: EndedPart[] = [];

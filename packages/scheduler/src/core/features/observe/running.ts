@@ -1,5 +1,7 @@
 // Reports the longest-running tasks and calls, and estimates the remaining time, from the latest
 // heartbeats.
+//
+// `longestRuns` and `timeLeftMs` are the entry points. A "run" here is one attempt of a task.
 import { callsOfKey, mapOfKey } from "@acme/protocol";
 import type { LongRun } from "@acme/protocol/dashboard";
 import type { Task, TaskPrefix } from "../../engine/model.js";

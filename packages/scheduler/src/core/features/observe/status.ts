@@ -1,6 +1,9 @@
 // Builds the summaries that the dashboard and cluster managers poll every second: totals, functions,
 // workers and recent log lines. They use counters instead of iterating over tasks, and long lists are
 // truncated.
+//
+// `identity` answers Dask's request of that name, `status` serves the dashboard, and `workerSummaries` serves
+// cluster managers.
 
 import { isInternalKey, LongValue } from "@acme/protocol";
 import type { Status as DashboardStatus, WorkerStatus, Workers } from "@acme/protocol/dashboard";

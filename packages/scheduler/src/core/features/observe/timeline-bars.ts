@@ -2,6 +2,9 @@
 // full. A bar shows one task run in a "lane", a row that usually stands for one worker thread. Short runs
 // in a lane are merged, so that a history of any length fits. timeline.ts maps the lane and function
 // numbers to names.
+//
+// `Bars.add` is the entry point. When there are too many parts, a `Compaction` rebuilds them at a coarser
+// resolution.
 import { ownKey, type TaskKey } from "@acme/protocol";
 import { BarColumns, barKinds } from "@acme/protocol/dashboard";
 
@@ -85,6 +88,7 @@ export class BarPart {
   }
 }
 
+/** All bars at one resolution. Runs and gaps shorter than `resolutionMs` may be merged. */
 export class Bars {
   readonly resolutionMs: number;
   /** Only the last part can be incomplete. */
@@ -185,7 +189,7 @@ export class Compaction {
     this.lanes = lanes;
   }
 
-  /** Processes up to `parts` parts. Returns true when done, after which the source must not change. */
+  /** Processes up to `maxParts` parts. Returns true when done, after which the source must not change. */
   advance(maxParts: number): boolean {
     const { parts: allParts, growing } = this.from;
     const fullCount = allParts.length - (allParts.at(-1)?.length === BarColumns.capacity ? 0 : 1);

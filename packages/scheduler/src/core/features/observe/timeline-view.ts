@@ -2,6 +2,8 @@
 // "epoch" changes whenever all parts are rebuilt. The dashboard gets the parts that it lacks and the bars
 // that are still changing, and a report gets all bars since a given time. Bars keep their in-memory column
 // format.
+//
+// `timelineView` serves the dashboard, `timelineSince` serves reports, and `keyOfBar` finds the task behind a bar.
 
 import type { TaskKey } from "@acme/protocol";
 import {

@@ -1,6 +1,9 @@
 // Records the dashboard's task stream over the scheduler's lifetime. Each time span that a worker reports
 // becomes a bar in a "lane", a row that usually stands for one worker thread. timeline-bars.ts stores and
 // merges the bars.
+//
+// `recordBars` adds the bars of an ended task, `recordRunning` notes the tasks in a heartbeat, and `endLanes`
+// handles a worker that has left. `compactIfFull` keeps the size bounded.
 import { isInternalKey, type TaskKey, taskKey } from "@acme/protocol";
 import type { TimelineLane } from "@acme/protocol/dashboard";
 import { getOrInsert } from "@acme/runtime/values";
@@ -38,6 +41,10 @@ interface LaneGroup {
   readonly step: number;
 }
 
+/**
+ * A worker's lanes: one per thread (numbered from 0), one for time spent moving data (-1), and some for seceded
+ * tasks that are waiting (from -2 down).
+ */
 class WorkerLanes {
   readonly threads: LaneGroup = { lanes: [], most: 1, first: 0, step: 1 };
   readonly moves: LaneGroup = { lanes: [], most: 1, first: -1, step: 0 };

@@ -7,6 +7,9 @@
 //   would delete the new data. So such releases are ignored, and the reply is delayed until none can be in
 //   flight. If the release arrived just before the scatter, the upload is delayed until workers have freed
 //   the old data.
+//
+// `retry` handles the first race. `beginRenewal`, `freedAtMs` and `replyAfterRenewal` handle the second; a
+// "renewal" is a scatter of keys that the client already has. `updateOvertaking` sends the delayed messages.
 import { type TaskKey, taskKey } from "@acme/protocol";
 import { has } from "../../engine/collections.js";
 import { reportTaskState } from "../../engine/desires.js";

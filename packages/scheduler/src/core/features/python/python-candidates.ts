@@ -1,5 +1,7 @@
 // Chooses the Python worker that materializes a graph or plans a shuffle: the least busy one, preferably
 // with the client's Dask version. It must have enough memory, because running out would lose all its results.
+//
+// To materialize a graph is to unpickle it and expand it into tasks. The entry point is `leastBusy`.
 
 import { smallFrameBytes } from "@acme/protocol";
 import { groupBy } from "@acme/runtime/values";

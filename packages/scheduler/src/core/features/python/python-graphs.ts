@@ -1,6 +1,9 @@
 // Sends Dask clients' graphs to Python to be materialized, and applies the result. Annotations
 // become constraints, priorities and retries, as in Dask's _apply_annotations, while run specs stay opaque.
 // python-work.ts chooses the Python process.
+//
+// To materialize a graph is to unpickle it and expand it into tasks. `receivePythonGraph` sends the request and
+// blocks the client's queue. `onMaterialized` takes the reply, and applies the plan that `planPythonGraph` builds.
 import {
   type ConstraintSpec,
   fieldLimits,

@@ -1,6 +1,9 @@
 // Assigns Python requests: work that only Python can do, namely materializing graphs and planning shuffles.
 // Each goes to a Python worker or to the scheduler's Python helper process. After a failure another process
 // is tried, until none is left.
+//
+// A request lives from `beginPythonRequest` to `endPythonRequest`, and `assign` chooses its process. In each step,
+// `updatePythonRequests` retries the requests that have none, and gives up on those that have waited too long.
 
 import { assert } from "@acme/protocol";
 import { formatBytes } from "@acme/runtime/text";
@@ -60,6 +63,7 @@ class Helper {
   }
 }
 
+/** The open requests, and the processes that can take them. */
 export class PythonRequests {
   next = 0;
   open: Map<number, PythonRequest> = new Map();

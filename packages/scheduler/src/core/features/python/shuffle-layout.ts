@@ -1,6 +1,10 @@
 // Starts P2P shuffles. The first worker request starts a run: a Python worker unpickles the spec and
 // assigns partitions to workers, while further requests wait. Corresponds to get, get_or_create and
 // _calculate_worker_for in Dask's shuffle plugin.
+//
+// A P2P shuffle is how Dask repartitions data directly between workers. A "run" is one attempt at it, and its
+// "barrier" is the task between all its inputs and all its outputs. The entry point is `getOrCreateShuffle`, and
+// `onShufflePlanned` takes Python's reply. shuffle-runs.ts takes over from there.
 import {
   type Pickled,
   type PlacedShuffle,

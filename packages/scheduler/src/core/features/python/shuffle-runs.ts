@@ -2,6 +2,10 @@
 // run ends, workers drop their data immediately, and its tasks are updated later in the step. If the
 // barrier is still needed, the whole shuffle restarts. Corresponds to barrier, transition and
 // _restart_shuffle in Dask's shuffle plugin.
+//
+// shuffle-layout.ts explains the terms. In order: ending a run (`endShuffle`), passing the barrier
+// (`reachBarrier`), binding output tasks to workers (`restrictTask`), cleanup and restart (`finishShuffles`), and
+// progress.
 import { taskKey, type WorkerAddress } from "@acme/protocol";
 import { itemsOf, sizeOf } from "../../engine/collections.js";
 import type { WorkerState } from "../../engine/model.js";

@@ -1,5 +1,8 @@
 // Computes advice for adaptive scaling: how many workers the current workload could use, and which can be
 // closed safely. Corresponds to Dask's adaptive_target and workers_to_close.
+//
+// The entry points are `adaptiveTarget` and `workersToClose`. Clients that submit work bit by bit report the rest
+// through `recordRemaining`, so that the target can include it.
 import {
   type ClientToScheduler,
   jobOfWorker,
@@ -142,6 +145,10 @@ function inJobs(workers: Workers, jobs: OwnWorkers["jobs"]): Workers {
   return workers.filter((worker) => names.has(groupName(worker, "job")));
 }
 
+/**
+ * Returns the number of workers needed to finish the known work within the target duration. `own` holds those of
+ * `workers` that belong to the cluster that is asking.
+ */
 function workersForLoad(
   state: TargetState,
   { workers, own }: { readonly workers: Workers; readonly own: Workers },
@@ -239,6 +246,7 @@ function sortedGroups(workers: Workers, key: WorkerGrouping): Group[] {
     groups.push({
       workers: group,
       isBusy: group.some(({ processing }) => processing.size > 0),
+      // This assumes that data moves at 100 MB per second.
       costS: sum(group, ({ occupancyUs, heldBytes }) => occupancyUs / 1e6 + heldBytes / 1e8),
     });
   }

@@ -1,6 +1,9 @@
 // Restart: all tasks are forgotten, every worker process is replaced through its nanny (or told to
 // close, if it has none), and the answer waits until they are back. Corresponds to dask's restart
 // and restart_workers.
+//
+// `restart` does all of that, and `restartWorkers` only replaces workers. The request is then "parked"
+// (../parked.ts) until `finishRestarts` or `onRestartTimeout` replies.
 
 import { undesire } from "../../engine/desires.js";
 import type { ClientState, WorkerState } from "../../engine/model.js";
