@@ -1,4 +1,7 @@
-"""Finds or starts a cluster for a backend that was not given a client."""
+"""Finds or starts a Dask cluster for an ABCpy backend that was not given a client.
+
+The entry point is ``default_client``.
+"""
 
 from __future__ import annotations
 

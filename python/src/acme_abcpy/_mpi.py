@@ -2,6 +2,8 @@
 
 The launcher only passes on the scheduler's address and credentials. All else goes through Dask's
 connections, so ranks that have no work do not spin in MPI.
+
+``client_of_ranks`` builds the cluster. The two functions before it detect an MPI launch.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""One broadcast from rank 0 to the other ranks of an MPI launcher."""
+"""Lets rank 0 of an MPI job send one value, the scheduler's contact, to the other ranks.
+
+``join_world`` returns an object for that broadcast. It uses mpi4py, or else speaks PMI (Process
+Management Interface), the protocol by which a launcher such as mpirun serves its processes.
+"""
 
 from __future__ import annotations
 

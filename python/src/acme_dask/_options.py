@@ -1,4 +1,8 @@
-"""Converts Dask's scheduler arguments and settings to acme's flags and environment variables."""
+"""Converts Dask's scheduler arguments and settings to acme's flags and environment variables.
+
+``_scheduler.py`` builds its command from the ``*_flag(s)`` functions, and starts it with the
+variables from ``environment``.
+"""
 
 from __future__ import annotations
 
@@ -100,6 +104,7 @@ def environment(scheduler_settings: Mapping[str, Any]) -> dict[str, str]:
 
 
 def _leaves(name: str, value: Any) -> Iterator[tuple[str, Any]]:
+    """Flattens nested settings into pairs of a dotted name and a value."""
     # Keep default-task-durations whole: its keys are function names, which would be altered if
     # they became part of a variable name.
     if isinstance(value, dict) and not name.endswith("durations"):
@@ -114,6 +119,7 @@ def _variable(setting: str) -> str:
 
 
 def _literal(value: Any) -> str:
+    """Formats a value as the Python literal that Dask expects in a ``DASK_*`` variable."""
     if hasattr(value, "total_seconds"):
         value = value.total_seconds()
     return repr(json.loads(json.dumps(value, default=str)))

@@ -35,6 +35,7 @@ REPORTED_LINES = 20
 # Use Dask's logger name, which programs and `silence_logs` configure.
 logger = logging.getLogger("distributed.scheduler")
 
+#: Python's log levels by the numeric levels in the scheduler's JSON log.
 _LEVELS = {30: logging.INFO, 40: logging.WARNING, 50: logging.ERROR, 60: logging.CRITICAL}
 
 

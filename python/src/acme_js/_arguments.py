@@ -121,7 +121,7 @@ def grid(*lists: Any, **named: Iterable[Any]) -> Columns:
 
 
 def _size_of(values: Any) -> int:
-    """``len`` fails for a range beyond 2**63."""
+    """Like ``len``, but also works for a range beyond 2**63."""
     if isinstance(values, range):
         return max(0, -((values.start - values.stop) // values.step))
     return len(values)
@@ -193,7 +193,7 @@ class Calls:
 
     @classmethod
     def of_columns(cls, columns: dict[str, Column], positional: list[str], count: int) -> Calls:
-        """Spreads nothing, and does not check whether the function takes these arguments."""
+        """Builds calls from finished columns, without checking that the function accepts them."""
         calls = cls.__new__(cls)
         calls.columns, calls.positional, calls.count = columns, positional, count
         calls.indexes, calls.is_guessed = [], False
@@ -209,6 +209,7 @@ class Calls:
     def _expand(
         self, args: Iterable[Any], keywords: dict[str, Any]
     ) -> tuple[list[Any], dict[str, Any]]:
+        """Replaces each grid or data frame by the arguments that it stands for."""
         positional: list[Any] = []
         named = {k: one.rows() if isinstance(one, Columns) else one for k, one in keywords.items()}
         takes_any = any(one.kind is one.VAR_KEYWORD for one in self._parameters.values())
@@ -270,6 +271,7 @@ class Calls:
         )
 
     def _acme_count(self, given: dict[str, Any], lists: dict[str, int | None], n: Any) -> int:
+        """Returns the number of calls by ACME's rules, if no marker determines it."""
         def resembles_default(name: str) -> bool:
             both = (given[name], self._default(name))
             return all(isinstance(one, (list, tuple, range)) for one in both) and (

@@ -1,4 +1,9 @@
-"""ACME's cluster setup and cleanup functions, which manage workers for later maps."""
+"""ACME's cluster setup and cleanup functions, which manage workers for later maps.
+
+The public functions come first. Each ``*_cluster_setup`` ends in ``_set_up``, which starts an
+``acme serve`` process that owns the workers. A map gets its connection from ``connected``, at the
+end.
+"""
 
 from __future__ import annotations
 
@@ -60,6 +65,7 @@ _started: list[Cluster] = []
 
 
 def current() -> Connection | None:
+    """Returns the connection of the newest cluster that is still open, if there is one."""
     _started[:] = [one for one in _started if one._connection.is_open]
     return _started[-1]._connection if _started else None
 
@@ -154,6 +160,7 @@ def _at_site(
 def _by_name(
     whose: str, names: Sequence[str], args: Sequence[Any], options: dict[str, Any]
 ) -> dict[str, Any]:
+    """Merges a setup function's arguments into one dict. ``whose`` is its name, for errors."""
     if len(args) > len(names):
         raise TypeError(f"{whose} takes the arguments after {names[-1]} by name only")
     refuse_unknown(options, (*names, *_BY_NAME), whose)

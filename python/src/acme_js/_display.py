@@ -1,4 +1,8 @@
-"""Progress and messages: one display in a notebook, a bar on a terminal, lines elsewhere."""
+"""Shows a map's progress and messages: as HTML in a notebook, a bar on a terminal, or plain lines.
+
+``Display`` does that for one map. When several maps share one output, as in a joblib block, each
+has a ``PartDisplay`` that forwards to their common ``SeriesDisplay``.
+"""
 
 from __future__ import annotations
 
@@ -85,7 +89,7 @@ class Display:
         self._draw()
 
     def poll(self) -> None:
-        """Is called while a request waits, also without events. An exception cancels it."""
+        """A hook that runs regularly while a request waits. Raising here cancels the request."""
 
     def log(self, text: str) -> None:
         if not self._in_notebook:
@@ -192,7 +196,7 @@ class SeriesDisplay(Display):
                     super().log(line)
 
     def advance(self, name: str, before: dict[str, Any], now: dict[str, Any]) -> None:
-        """Takes the last two progress events of one of the maps."""
+        """Adds the difference between two successive progress events of one map to the totals."""
         with self._lock:
             self._name = name
             for key in self._totals:

@@ -1,4 +1,8 @@
-"""The standard library's ``Executor``, with the workers and stored results of maps."""
+"""Defines ``Executor``, a ``concurrent.futures.Executor`` whose calls run on acme's workers.
+
+This file has the standard library's interface and its behaviour at exit. It turns submissions into
+``Calls``, and ``_futures/_growing_maps.py`` runs them and stores their results.
+"""
 
 from __future__ import annotations
 
@@ -27,8 +31,9 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-#: ``map`` pickles this many calls together, so that the first run while it reads the others.
+#: ``map`` pickles this many calls together, so that one batch runs while it reads the next.
 BATCH_CALLS = 256
+#: Numeric arrays up to this size are cheap to copy; see ``_is_point``.
 POINT_BYTES = 2**14
 
 #: These options concern one map, or results whose number is known.
@@ -173,7 +178,11 @@ class Executor(concurrent.futures.Executor):
 
 
 def _batches(rows: Iterator[Any], are_lazy: bool) -> Iterator[list[Any]]:
-    """A generator may change a value after yielding it, so such a row is pickled at once."""
+    """Groups rows of arguments into batches. ``are_lazy`` means that a generator yields them.
+
+    A generator may change a value after yielding it. Small arrays are therefore copied, and any
+    other mutable value ends its batch, so that it is pickled at once.
+    """
     batch = []
     for row in rows:
         is_safe = not are_lazy or all(type(one) in _FIXED or _is_point(one) for one in row)
@@ -194,7 +203,10 @@ def _is_point(value: Any) -> bool:
 def _calls_of(
     fn: Callable[..., Any], rows: Sequence[Sequence[Any]], keywords: dict[str, Any]
 ) -> tuple[Callable[..., Any], str, Calls]:
-    """The values of a ``partial`` become arguments, so that they identify the call."""
+    """Returns the function, its name and its calls.
+
+    The values of a ``partial`` become arguments, so that they identify the call.
+    """
     gap = getattr(functools, "Placeholder", object())
     while type(fn) is functools.partial and not any(one is gap for one in fn.args):
         rows, keywords = [(*fn.args, *row) for row in rows], {**fn.keywords, **keywords}
@@ -206,7 +218,7 @@ def _calls_of(
 
 
 def _name_of(fn: Callable[..., Any]) -> str:
-    """emcee and SciPy wrap the user's function in an object without a name."""
+    """Names a callable. emcee and SciPy wrap the user's function in an object without a name."""
     members = () if hasattr(fn, "__name__") else getattr(fn, "__dict__", {}).values()
     wrapped = [one for one in members if isinstance(one, types.FunctionType)]
     name = getattr(wrapped[0] if len(wrapped) == 1 else fn, "__name__", type(fn).__name__)

@@ -45,9 +45,10 @@ _without_maps: dict[tuple[int, str], tuple[Any, Any]] = {}
 
 
 class SharedGenerators:
-    """Create it while the generators are ``rewound``.
+    """The shared generators of one map. Create it inside ``rewound``, and call ``take`` later.
 
-    ``used`` has the generators that earlier calls of an ``Executor`` had by id, and gets these.
+    ``earlier`` is the record of a previous start of the same run. ``used`` holds, by id, the
+    generators of an ``Executor``'s earlier calls. This map's generators are added to it.
     """
 
     def __init__(
@@ -94,13 +95,13 @@ class SharedGenerators:
 
 
 def earlier_children(folder: str | None, name: str) -> Children | None:
-    """Returns what this process has taken for a run that still exists."""
+    """Returns the states that this process has recorded for a run, if its folder still exists."""
     path = os.path.realpath(os.path.expanduser(folder)) if folder else ""
     return _by_run.get((path, name)) if os.path.isdir(path) else None
 
 
 def rewound(children: Children | None) -> contextlib.AbstractContextManager[None]:
-    """Gives generators the state that they had, unless they have been seeded anew."""
+    """Temporarily resets generators to their recorded states, unless they were seeded anew."""
     return with_states([one for one in children.states if _follows(*one)] if children else [])
 
 

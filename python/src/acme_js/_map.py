@@ -268,6 +268,10 @@ class ParallelMap:
     def _with(
         self, options: dict[str, Any], whose: str, more: frozenset[str] = frozenset()
     ) -> dict[str, Any]:
+        """Validates a method's options, and merges them with the map's.
+
+        ``whose`` names the method in errors, and ``more`` has further option names that it accepts.
+        """
         refuse_unknown(options, (OF_ACME | OURS | more) - {"n_inputs"}, whose)
         return checked({"python": sys.executable, **self._options, **options})
 
@@ -276,6 +280,7 @@ class ParallelMap:
         return getattr(self.func, "__globals__", {}).get(self._name, self.func) is self.func
 
     def _with_task_ids(self) -> Calls:
+        """Adds each call's number as ``taskID``, if the function has that optional parameter."""
         parameter = (parameters_of(self.func) or {}).get("taskID")
         if parameter is None or parameter.default is parameter.empty:
             return self._calls
@@ -373,7 +378,7 @@ class ParallelMap:
         options: dict[str, Any],
         is_temporary: bool,
     ) -> Any:
-        """Claims a folder, and writes the pickles there. Takes the folder's ``options`` out."""
+        """Claims a folder, and writes the pickles there. Pops the folder's ``options``."""
         request = {"op": "place", "function": self._name, "isTemporary": is_temporary}
         for name in options.keys() & {"outputDir", "cleanupThresholdDays"}:
             request[name] = options.pop(name)
@@ -433,6 +438,7 @@ class ParallelMap:
         return values
 
     def _try_one(self, options: dict[str, Any]) -> bool:
+        """Runs a random call here for ``dryrun``, and returns whether to go on with the map."""
         position = random.Random().randrange(self.n_inputs)
         self._call_here(options, position)
         sys.stderr.write(f"acme: call {position} took {self._seconds_here:.2f} s here\n")

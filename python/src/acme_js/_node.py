@@ -1,4 +1,4 @@
-"""Finds Node and acme's JavaScript programs.
+"""Finds Node (``find_node``) and acme's JavaScript programs (``find_program``).
 
 Imports only the standard library: the build of the wheel loads this file by its path.
 """

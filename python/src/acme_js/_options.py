@@ -1,4 +1,9 @@
-"""Validates the Python keywords of a map, and converts them to options for ``acme serve``."""
+"""Validates the Python keywords of a map, and converts them to options for ``acme serve``.
+
+The sets at the top say which names are options. ``refuse_unknown`` checks names, ``checked`` checks
+values, and ``for_node`` converts both. A "series" is an ``Executor`` or a joblib block, whose calls
+are not known in advance; it uses ``checked_for_series``.
+"""
 
 from __future__ import annotations
 
@@ -36,6 +41,7 @@ _SWITCHES = ("write_worker_results", "setup_interactive", "dryrun", *_OUTPUTS)
 
 
 def refuse_unknown(given: Iterable[str], known: Iterable[str], whose: str) -> None:
+    """Raises for an unknown name, and suggests a similar one. ``whose`` names the caller."""
     names = sorted(known)
     for name in given:
         if name not in names:

@@ -1,4 +1,8 @@
-"""Reads a run's state, table and results, and waits for, cancels or resumes the run."""
+"""Reads a run's state, table and results, and waits for, cancels or resumes the run.
+
+``open_run`` returns a ``Run``, whose ``results`` are a lazy ``Results`` sequence. Both send their
+requests to ``acme serve``, the Node process that reads the run folder.
+"""
 
 from __future__ import annotations
 
@@ -171,7 +175,7 @@ class Run:
         return f"<Run of {self.name} in {self.folder}: {counts}{state}>"
 
     def _look_up(self) -> dict[str, Any]:
-        """Like ``describe``, without making a call that asks depend on the run's counts."""
+        """Like ``describe``, but an observed call that uses it does not depend on the counts."""
         return self._read({"op": "describe", "isLookup": True})
 
     def _pinned(self, connection: Connection | None = None) -> Run:
@@ -217,7 +221,10 @@ class Results:
         return self._values(positions[which], positions[which] + 1)[0]
 
     def _count_for(self, which: int | slice) -> int:
-        """Counts only as far as needed, so that a call that reads one result outlasts new ones."""
+        """Counts results only as far as ``which`` needs.
+
+        An observed call that reads one result then stays valid when the run gets more.
+        """
         if not isinstance(which, slice):
             which = slice(operator.index(which), operator.index(which) + 1)
         bounds = (which.start or 0, which.stop, which.step or 1)

@@ -1,4 +1,8 @@
-"""Keeps the text of the running script, whose file the user may edit before a map starts."""
+"""Keeps the text of the running script, whose file the user may edit before a map starts.
+
+The analysis of what the program has done needs the source that actually ran. ``program_texts``
+returns all of the main program, and ``text_of`` one file or cell.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-// The entry point of the worker core, which turns events into instructions without any I/O. Events are
-// applied one by one. Decisions that involve many tasks (executing, fetching, spilling) are made once at
-// the end.
+// `step` is the entry point of the worker core, which turns events into instructions without any I/O. Events
+// are applied one by one, through the tables of handlers below. Decisions that involve many tasks (executing,
+// fetching, spilling) are made once at the end, in `planWork`.
 import {
   type SchedulerToWorker,
   taskKey,
@@ -169,6 +169,7 @@ function reply(core: Core, requestId: RequestId, value: unknown): void {
   core.out.replies.push({ requestId, reply: value });
 }
 
+/** Stores the values of an `update_data`. The reply is held while spilling is behind, to slow the sender down. */
 function onDataReceived(
   core: Core,
   requestId: RequestId,

@@ -1,5 +1,7 @@
 // The worker's task state machine: the allowed transitions, the bookkeeping on leaving and entering each
-// state, and the effects on dependents. Corresponds to Dask's worker state machine.
+// state, and the effects on dependents. Corresponds to Dask's worker state machine. Every change of
+// state goes through `move`, which checks `transitionTable` and runs the `onLeave` and `onEnter` hooks. The
+// rest of the file is those hooks, and helpers for gathers, templates, freed tasks and peers.
 //
 // Invariants between steps (validate.ts checks them):
 // - No task stays in `released`, `rescheduled` or `forgotten`. Within the step, `reconsider` sends a
@@ -313,6 +315,7 @@ export function forgetTemplate(core: Core, id: string): void {
   removeIfUnused(core, template);
 }
 
+/** Counts one more task that uses a template. Logs an error and returns null if the template is unknown. */
 export function useTemplate(core: Core, id: string): Template | null {
   const template = core.state.templates.get(id);
   if (template === undefined) {
@@ -330,6 +333,7 @@ function removeIfUnused(core: Core, template: Template): void {
   core.out.exec.push({ type: "forget", template: template.id });
 }
 
+/** Drops the value or work of a task that the scheduler no longer wants. A running task is only marked `cancelled`. */
 export function freeTask(core: Core, task: Task): void {
   task.replica = false;
   switch (task.state) {

@@ -1,6 +1,6 @@
-// The worker's record of a task that it computes, fetches or stores, and the priority heap of ready tasks.
-// The fields depend on each other (see task-machine.ts), so only the core may write them. Corresponds to
-// TaskState in Dask's worker state machine.
+// `Task` is the worker's record of a task that it computes, fetches or stores. The records that it refers to
+// come first, and `TaskHeap`, the priority queue of ready tasks, last. The fields depend on each other (see
+// task-machine.ts), so only the core may write them. Corresponds to TaskState in Dask's worker state machine.
 import { assert, type TaskKey, type WireKey, type WorkerAddress } from "@acme/protocol";
 import type { ExecutionId, FetchId, OkOutcome, RequestId, SlotNumber } from "./events.js";
 import type { ExecutorKind, RunSpec } from "./outbox.js";
@@ -111,8 +111,10 @@ export interface Fetch {
   readonly nbytes: number;
 }
 
+/** Created when the worker first hears of a key, and removed when it reaches the state `forgotten`. */
 export class Task {
   readonly key: TaskKey;
+  /** The same key, in the form that messages use. */
   readonly wire: WireKey;
   state: TaskState = "released";
   runId = -1;
@@ -174,6 +176,7 @@ export function comparePriority(a: Task, b: Task): number {
   return left.length - right.length || a.sequence - b.sequence;
 }
 
+/** A binary min-heap. Each task stores its own index, so that it can be removed without a search. */
 export class TaskHeap {
   readonly #items: Task[] = [];
 

@@ -1,5 +1,7 @@
-// Checks every cross-reference of a worker's state, both ways. Run after each step in tests, and
-// in production when asked for. Corresponds to validate_state of dask's worker state machine.
+// `validate` asserts the invariants of the worker core's state, to catch a bookkeeping bug at the step that
+// causes it. It checks each task first, and then the heaps, slots, peers and stored values, following every
+// cross-reference in both directions. It runs after each step in tests, and in production on request.
+// Corresponds to validate_state in Dask's worker state machine.
 import { assert } from "@acme/protocol";
 import type { WorkerState } from "./state.js";
 import {

@@ -1,5 +1,9 @@
 // Tracks stored values: their location, size, pins and recent use, and the `get_data` requests being
 // served. The bytes themselves are in the store. Corresponds to the bookkeeping of Dask's SpillBuffer.
+//
+// A value is "pinned" while a task or a request uses it. An unpinned value in memory is "idle", and may be
+// spilled. The first half of the file keeps these records; the second, from `onDataRequested` on, serves
+// peers.
 import { assert, type TaskKey, type WireKey } from "@acme/protocol";
 import type { RequestId } from "./events.js";
 import { type Core, findTask } from "./state.js";
@@ -108,6 +112,7 @@ export function startLoading(core: Core, task: Task): void {
   core.out.store.push({ type: "load", key: task.key });
 }
 
+/** Handles a peer's `get_data`: answers "busy", or pins the values and serves them once all are in memory. */
 export function onDataRequested(core: Core, requestId: RequestId, keys: readonly WireKey[]): void {
   const { state } = core;
   const { outgoingConnections, outgoingConnectionsPaused } = state.limits;

@@ -1,5 +1,8 @@
 // The checks of `acme-worker doctor`, for this machine and its connection to a scheduler. Each yields a
 // one-line finding, with advice if there is a problem.
+//
+// doctor.ts calls `checkMachine` and `checkConnection`, each of which is followed by its individual checks,
+// and also `batchFinding` and `folderFinding`. The file starts with `Finding` and how it is printed.
 
 import { X509Certificate } from "node:crypto";
 import { lookup } from "node:dns/promises";
@@ -57,6 +60,7 @@ interface Report {
   readonly userLimits?: { readonly open_files?: { readonly soft?: number | string } };
 }
 
+/** Runs the checks that need no scheduler: Node, acme's files, glibc, open files, cores, memory and disk space. */
 export async function checkMachine(localDirectory: string): Promise<Finding[]> {
   const report = (process.report?.getReport() ?? {}) as Report;
   return [
@@ -148,6 +152,7 @@ async function spaceFinding(folder: string): Promise<Finding> {
   }
 }
 
+/** The magic number that `statfs` reports for a file system in RAM. */
 const tmpfs = 0x01021994;
 /** Shared file systems by their magic number. */
 const sharedFileSystems = new Map([

@@ -38,6 +38,7 @@ export const cellState = Object.freeze({
   retracted: 6,
 });
 
+/** The header before the first cell. Its first word is the flag that `flagResults` sets and `answer` clears. */
 const headBytes = 64;
 const wordBytes = 4;
 /** Field offsets in a cell. The first three are in 32-bit words, the times in doubles, and `name` in bytes. */
@@ -50,6 +51,7 @@ const fieldOffset = Object.freeze({
   name: 32,
 });
 const maxNameLength = 32;
+/** Where the encoded result starts in a cell, in bytes. The cell's state is its first word. */
 const frameOffset = 64;
 
 /** The cells of one executor thread. Each side has its own instance over the same memory. */

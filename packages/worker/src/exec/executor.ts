@@ -86,6 +86,11 @@ export interface ExecutorOwner {
   onExited(executor: Executor, exit: ExecutorExit): void;
 }
 
+/**
+ * An executor starts when it is constructed, and reports when it is ready. Its slot then calls `enqueue` and
+ * `flush` for as long as `hasCapacity` holds. It ends by `close`, `kill` or a crash, and is never restarted.
+ * Subclasses provide the transport, and call `onBatch` and `onExit`.
+ */
 export abstract class Executor {
   abstract readonly kind: "thread" | "process";
   /** The assigned executions, starting with the running one. */

@@ -1,6 +1,6 @@
-// Triggers garbage collection in the current thread when the process has grown. V8 does not account for
-// shared buffers, so dropped buffers would otherwise pile up until memory is full. Corresponds to Dask's
-// ThrottledGC.
+// `GarbageWatch` triggers garbage collection in the current thread when the process has grown. V8 does not
+// account for shared buffers, so dropped buffers would otherwise pile up until memory is full. Corresponds
+// to Dask's ThrottledGC.
 import { totalmem } from "node:os";
 import { garbageCollector } from "@acme/comm/garbage-collector";
 import { execLimits } from "../limits.js";
@@ -21,7 +21,7 @@ export function residentBytes(): number | null {
   }
 }
 
-/** Watches how many bytes come and go, and collects when the process has grown meanwhile. */
+/** One per thread. It counts the bytes of shared buffers, and collects garbage when the process has grown. */
 export class GarbageWatch {
   readonly #limits = execLimits;
   /** The most that the process may grow between collections, regardless of its size. */

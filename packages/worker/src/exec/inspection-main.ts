@@ -1,5 +1,6 @@
-// A helper thread of an executor process. It relays inspector messages between descriptor 4 and the main
-// thread, which may be too busy with a task to handle messages itself.
+// A helper thread of an executor process, which lets the worker profile running tasks. The worker sends V8
+// inspector commands through the pipe on descriptor 4 (see profile/inspection.ts). This thread relays them to
+// the main thread, which may be too busy with a task to read the pipe itself.
 import type { Session } from "node:inspector";
 import { Socket } from "node:net";
 import { onLines } from "./profile/inspection.js";

@@ -1,6 +1,9 @@
 // The batched messages between the control thread and an executor: commands to the executor, and reports
 // from it. A batch is posted to a thread, or sent to a child process through a pipe in Dask's framing.
 // Small results of threads use shared memory instead (cells.ts).
+//
+// In order: values as frames (byte arrays), the `Command` and `Report` types, and how a `Batch` is written
+// (`BatchWriter`, `writeBatch`) and read (`readBatch`, `batchParser`).
 
 import type { Security } from "@acme/comm";
 import {

@@ -98,7 +98,7 @@ export class ProcessExecutor extends Executor {
       this.#failure = error;
       if (child.pid === undefined) this.#onExit(null, null);
     });
-    // `close` also waits for the pipes, which a grandchild may hold open forever, so `describeExit` starts a
+    // `close` also waits for the pipes, which a grandchild may hold open forever, so `exit` starts a
     // timeout.
     child.on("close", (code, signal) => this.#onExit(code, signal));
     child.on("exit", (code, signal) => {

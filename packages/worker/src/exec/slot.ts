@@ -1,5 +1,8 @@
 // A worker has `nthreads` slots. Each runs its tasks one at a time, in order, in an executor: its thread or
 // a child process. The slot replaces an executor that dies, is killed, or is taken over by a seceding task.
+//
+// A task "secedes" when it gives up its slot but keeps running. `Slot` is followed by `SpareProcess`, which
+// supplies the child processes.
 import type { SlotNumber } from "../core/events.js";
 import type { Execution, ExecutorExit } from "./execution.js";
 import type { ExecContext, Executor, ExecutorOwner } from "./executor.js";
@@ -8,6 +11,10 @@ import { ProcessExecutor } from "./process-executor.js";
 import type { SlotEnvironment } from "./start.js";
 import { ThreadExecutor } from "./thread-executor.js";
 
+/**
+ * Starts its thread at once, and a child process on demand. `Executors` drives it with `add`, `flush`,
+ * `retract`, `cancel` and finally `close`. The `on...` methods are called by the slot's executors.
+ */
 export class Slot implements ExecutorOwner {
   readonly number: SlotNumber;
   readonly #context: ExecContext;
@@ -20,6 +27,7 @@ export class Slot implements ExecutorOwner {
   readonly #idleThreads = new Map<Executor, NodeJS.Timeout>();
   #thread: Executor | undefined;
   #child: Executor | undefined;
+  /** Whether `#child` runs tasks that are suspected of having crashed an executor. */
   #childIsForSuspects = false;
   /** Whether the core has been told that the slot is ready. */
   #isReportedReady = false;

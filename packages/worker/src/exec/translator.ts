@@ -1,5 +1,6 @@
-// Converts acme values for Python peers. This runs in a separate thread, because the control thread never
-// decodes values. Large buffers are shared with that thread.
+// `Translator` converts stored values from acme's format to Python's, when a Python peer asks for them. The
+// conversion runs in a separate thread (translator-main.ts), because the control thread never decodes values.
+// Large buffers are shared with that thread.
 import type { Worker } from "node:worker_threads";
 import { Serialized, type TaskKey } from "@acme/protocol";
 import type { Logger } from "@acme/runtime";
@@ -24,6 +25,7 @@ export interface TranslationReply {
 /** Frames from this size on are shared; smaller ones are copied on the way. */
 const minSharedBytes = 64 * 2 ** 10;
 
+/** Starts its thread with the first conversion, and again after the thread has failed. */
 export class Translator {
   readonly #logger: Logger | undefined;
   readonly #memoryLimitBytes: number | undefined;

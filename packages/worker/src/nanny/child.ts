@@ -1,4 +1,5 @@
-// Starts and signals a worker process on behalf of its nanny.
+// `Child` is the nanny's handle on its worker process: it starts the process, exchanges messages with it and
+// signals it. core/nanny.ts decides when. `spawnWorker` creates the process, and may be called ahead of time.
 
 import { type ChildProcess, fork } from "node:child_process";
 import { describeInherited, inheritedVariable } from "@acme/runtime";
@@ -23,6 +24,7 @@ interface ChildOptions {
   onMessage: (message: FromWorkerProcess) => void;
 }
 
+/** Lives as long as the nanny. It has at most one process at a time, and each `start` provides a new one. */
 export class Child {
   readonly #options: ChildOptions;
   #process: ChildProcess | undefined;
@@ -107,6 +109,7 @@ export class Child {
     if (this.#process !== undefined) send(this.#process, { type: "standby", isOn });
   }
 
+  /** SIGKILL goes to the whole process group. A registered worker gets a `leave` message in place of SIGTERM. */
   signal(signal: "SIGTERM" | "SIGKILL"): void {
     const child = this.#process;
     if (child?.pid === undefined) return;

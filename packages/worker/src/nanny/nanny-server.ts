@@ -1,5 +1,8 @@
 // The nanny's I/O: it manages the worker process, serves requests and runs timers. Decisions are made by
 // the state machine in core/nanny.ts.
+//
+// `startNanny` starts one nanny and returns its handle. `runWithNannies`, at the end, runs several workers,
+// each under its own nanny, until all have exited.
 import type { ChildProcess } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import {

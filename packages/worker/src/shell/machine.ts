@@ -1,4 +1,5 @@
-// Chooses the folder for a worker's spilled values.
+// Chooses the local folder for a worker's spilled values (`claimWorkFolder`), and removes the folders that
+// dead processes have left behind.
 import { lstatSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,5 +1,6 @@
-// Serves requests from peers, the scheduler and clients, and fetches values from other workers. Read-only
-// requests are answered directly, and the rest go through the core, the worker's state machine.
+// `PeerServer` serves requests from other workers (peers), the scheduler and clients. It answers read-only
+// requests directly, and passes the rest to the core, the worker's state machine. `fetchValues` is the other
+// direction: it fetches values from a peer.
 import type { ParkedReplies, RpcContext, RpcHandler, RpcPool, RpcReply } from "@acme/comm";
 import {
   isAcmeError,
@@ -133,6 +134,7 @@ interface FetchOptions {
   onEvent: (event: WorkerEvent) => void;
 }
 
+/** Sends one `get_data` to a peer, offers the values to the store, and emits `fetched`, also after a failure. */
 export async function fetchValues(
   instruction: FetchInstruction,
   options: FetchOptions,

@@ -62,11 +62,13 @@ interface SchedulerLinkOptions {
   onRefused: (error: RegistrationError) => void;
 }
 
+/** One per worker. Call `start` once, then `send` until `close`. It outlives its individual connections. */
 export class SchedulerLink {
   readonly #options: SchedulerLinkOptions;
   readonly #closed = new AbortController();
   #keepAlive: NodeJS.Timeout | undefined;
   #stream: Stream | undefined;
+  /** The number of the current connection. Events carry it, so that the core can ignore those of an old one. */
   #link = 0;
   #address = "";
   /** Whether the scheduler reads columnar messages. Dask's does not. */

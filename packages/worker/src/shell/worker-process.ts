@@ -1,5 +1,8 @@
 // The entry point of a worker process under a nanny. It receives its options over IPC, reports each
 // registration, and exits with the worker's exit code.
+//
+// Start at the message handler at the end: the nanny's `start` message calls `run`. The variables at the top
+// let the handlers of signals and messages work before the worker exists.
 import { deferred, type LogRecord, leaveLostFolder } from "@acme/runtime";
 import { timeLimitSignal } from "@acme/runtime/values";
 import { recordMemoryKill } from "../exec/process-executor.js";

@@ -1,6 +1,6 @@
-// Runs a worker. It connects the core (the worker's state machine) to the executors that run tasks, the
-// store, the scheduler and peers. It posts their events to the core, and carries out the instructions in
-// the core's outbox. Signals and process exit are left to the caller.
+// `startWorker` runs a worker. It connects the core (the worker's state machine) to the executors that run
+// tasks, the store, the scheduler and peers. It posts their events to the core, and carries out the
+// instructions in the core's outbox. Signals and process exit are left to the caller.
 import { randomUUID } from "node:crypto";
 import {
   type CommLogEntry,
@@ -89,6 +89,10 @@ export async function startWorker(
   return worker;
 }
 
+/**
+ * `start` creates the components and registers. From then on, each turn of the loop runs `#step` and then
+ * `#applyOutbox`, until `#shutDown` closes everything and resolves `ended`.
+ */
 class RunningWorker implements WorkerServer {
   readonly name: string;
   readonly #end = deferred<WorkerEnd>();
@@ -345,6 +349,7 @@ class RunningWorker implements WorkerServer {
     }
   }
 
+  /** Frees the values that arrived with these events and that the core did not keep. */
   #discardStaged(events: readonly core.WorkerEvent[]): void {
     for (const event of events) {
       if (event.type === "executed") this.#executors.takeResult(event.executionId);

@@ -56,6 +56,7 @@ export interface SpillFile {
   readonly bytes: number;
 }
 
+/** One worker's spill folder. The first `write` creates it, and `removeFolder` deletes it. */
 export class SpillFiles {
   readonly folder: string;
   #fileCounter = 0;

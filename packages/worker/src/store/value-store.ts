@@ -1,6 +1,6 @@
-// Holds a worker's serialized values in memory and on disk, following the instructions of the worker's
-// state machine in order. New values are staged under the id of the fetch or request that brought them,
-// until a `store` instruction stores them.
+// `ValueStore` holds a worker's serialized values in memory and on disk. It decides nothing itself: `apply`
+// follows the instructions of the worker's state machine, in order. New values are staged under the id of the
+// fetch or request that brought them, until a `keep` instruction stores them.
 import { assert, type TaskKey } from "@acme/protocol";
 import type { WorkerEvent } from "../core/events.js";
 import type { StoreInstruction, ValueSource } from "../core/outbox.js";
@@ -49,7 +49,7 @@ export class ValueStore {
     return this.#entries.get(key)?.value ?? undefined;
   }
 
-  /** Stages values for a later `store` instruction. */
+  /** Stages values for a later `keep` instruction. */
   stage(source: ValueSource, id: number, values: ReadonlyMap<TaskKey, StoredValue>): void {
     this.#staged.set(`${source}:${id}`, values);
   }

@@ -1,4 +1,8 @@
-"""Writes a failed call as Python source that can be pasted into a cell of the notebook."""
+"""Writes a failed call as Python source that can be pasted into a cell of the notebook.
+
+The entry point is ``show_calls_as_python``. A map's error then shows ``fit(X, rate=0.1)``, with the
+notebook's own variable names for values that are too large to write out.
+"""
 
 from __future__ import annotations
 
@@ -59,6 +63,8 @@ class _NoSource(Exception):
 
 
 class _Writer:
+    """Turns values into expressions that are valid among the notebook's ``variables``."""
+
     def __init__(self, variables: Mapping[str, Any]) -> None:
         # Names such as _ and _3 are IPython's output history.
         self._variables = {

@@ -1,4 +1,7 @@
-"""Runs a map's calls in this process, so that a debugger can step into them."""
+"""Runs a map's calls in this process, so that a debugger can step into them.
+
+``ParallelMap.debug`` and ``compute(debug=True)`` use ``LocalCalls.call`` for each call.
+"""
 
 from __future__ import annotations
 
@@ -49,6 +52,7 @@ class LocalCalls:
 
     @contextlib.contextmanager
     def _copies(self, position: int) -> Iterator[Any]:
+        """Yields the function and copied arguments, and afterwards restores the variables."""
         memo = {id(one): one for one in self._found.alive if self._stays(one)}
         memo.update({**self._found.imported, **self._found.definitions})
         memo.update({id(one): one for one in definitions.objects_of_process()})
@@ -75,6 +79,7 @@ class LocalCalls:
             yield function, arguments
 
     def _stays(self, value: Any) -> bool:
+        """Whether the call gets this very object instead of a copy."""
         if isinstance(value, numpy.ndarray) and not value.flags.writeable:
             return True
         if self._pickled is not None and self._pickled.surroundings.state.is_linked(value):

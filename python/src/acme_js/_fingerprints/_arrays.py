@@ -1,4 +1,9 @@
-"""Selects the memory of a NumPy array to hash and store, and pickles the array accordingly."""
+"""Selects the memory of a NumPy array to hash and store, and pickles the array accordingly.
+
+A fingerprint hashes ``layout_of`` and ``memory_of``, and ``reduce`` makes the pickle. An array
+whose elements overlap, such as a broadcast one, is represented by the memory that it spans, which
+is smaller than its elements.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +13,7 @@ import numpy
 
 
 def layout_of(array: Any) -> str:
+    """Describes the type, shape and order, which the bytes from ``memory_of`` do not show."""
     is_transposed = array.flags.f_contiguous and not array.flags.c_contiguous
     order = array.strides if _overlaps(array) else is_transposed
     return f"{array.dtype!r} {array.dtype.metadata} {array.shape} {order}"
@@ -50,6 +56,7 @@ def reduce(array: Any, is_base_sent: bool) -> Any:
 
 
 def writes_to_file(array: Any) -> bool:
+    """Whether the array is a writable memory map of a file, or a view of one."""
     if not array.flags.writeable:
         return False
     while isinstance(array, numpy.ndarray) and not isinstance(array, numpy.memmap):

@@ -4,8 +4,12 @@ Using an object fills its caches, and that must not outdate a run. An entry belo
 library derives it from the rest of the state. If users can also set it, it is ignored only while it
 has the derived value. Calls still get the objects with their caches.
 
-Format 2 of the fingerprints had only ``without_caches``. New entries belong into ``_EMPTIED``,
-which ``_migration.py`` turns off to recognize the runs of that format.
+There are two entry points, each with its own tables:
+
+- ``without_caches`` filters an object's attributes, by ``_CACHES`` and ``_CORRECTIONS``. Format 2
+  of the fingerprints had only this one.
+- ``emptied`` rewrites what ``__reduce__`` returns, by ``_EMPTIED`` at the end of the file. New
+  entries belong there, since ``_migration.py`` turns it off to recognize the runs of format 2.
 """
 
 from __future__ import annotations
@@ -99,6 +103,7 @@ def emptied(value: Any, reduced: Reduced) -> Reduced:
 
 
 def _in_state(empty: Callable[[Any, Any], Any]) -> Callable[[Any, Reduced], Reduced]:
+    """Makes an entry for ``_EMPTIED`` from a function that rewrites only the pickled state."""
     return lambda value, reduced: (*reduced[:2], empty(value, reduced[2]), *reduced[3:])
 
 

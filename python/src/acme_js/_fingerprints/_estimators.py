@@ -24,7 +24,7 @@ _TIME_COLUMNS = ("mean_fit_time", "std_fit_time", "mean_score_time", "std_score_
 
 
 def without_effort(value: Any, reduced: Any, ignored: Container[str]) -> tuple[Any, set[str]]:
-    """Returns a reduce tuple without the ``ignored`` parts, and those of them that it had."""
+    """Returns a reduce tuple without the ``ignored`` parts, and the names of the parts removed."""
     names = ancestry(type(value))
     if "sklearn.BaseEstimator" not in names or len(reduced) < 3 or type(reduced[2]) is not dict:
         return reduced, set()
@@ -43,6 +43,7 @@ def without_effort(value: Any, reduced: Any, ignored: Container[str]) -> tuple[A
 
 
 def effort_read_by(functions: Iterable[types.FunctionType]) -> set[str]:
+    """Returns the members of ``EFFORT`` that these functions may read, judging by names."""
     names: set[Any] = set()
     for function in functions:
         for code in definitions.nested_codes(function.__code__):

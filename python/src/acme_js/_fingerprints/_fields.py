@@ -1,4 +1,9 @@
-"""Splits pickled states and collections into the named parts that fingerprints are made of."""
+"""Splits an object into named parts ("fields"), which ``_walk.py`` hashes one by one.
+
+The names let an error say what has changed, such as ``model.rate``. A part without a useful name is
+called ``?``. ``reduced_fields`` splits what ``__reduce__`` returns, ``attributes_of`` a dict of
+attributes, and ``entries_of`` a list, tuple or dict.
+"""
 
 from __future__ import annotations
 

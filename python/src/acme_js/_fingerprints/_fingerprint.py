@@ -1,5 +1,8 @@
 """Computes fingerprints of functions and values that are the same in every process.
 
+A fingerprint is a hash by which a later session recognizes unchanged code and inputs. Start at
+``Fingerprints.parts`` for a map's code, and ``Fingerprints.of`` for an argument.
+
 Hashing a pickle would not work: its bytes depend on comments, cell names and the order of sets.
 
 - A map's code has one fingerprint per part: the function, and each variable that it uses, directly
@@ -54,7 +57,7 @@ class Fingerprints:
 
     def __init__(self, ignored_effort: frozenset[str] = frozenset()) -> None:
         self.ignored_effort = ignored_effort
-        #: Those of them that the map has.
+        #: The members of ``ignored_effort`` that occurred in this map's estimators.
         self.dropped_effort: set[str] = set()
         #: Whether these two rules have applied. If so, earlier releases had other fingerprints.
         self.has_resolved_configs = self.has_emptied_caches = False

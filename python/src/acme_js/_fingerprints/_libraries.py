@@ -9,6 +9,9 @@ look changed. A stale result is worse than a recomputation, so:
 - What ``state`` returns is frozen, since stored runs depend on it. Corrections go into
   ``_FURTHER``, which is empty for objects whose fingerprint was right.
 
+``_walk.py`` calls ``whole_state``, which applies ``_RULES``, and ``further_state``, which applies
+``_FURTHER``. Both tables are at the end, after the functions for each library.
+
 ``python/tests/beside_loop/test_state.py`` checks the rules against the libraries' pickles.
 """
 
@@ -33,6 +36,8 @@ LAZY_BYTES = 2**26
 State = dict[str, Any]
 
 class Rule(NamedTuple):
+    """How to fingerprint the objects of one library class."""
+
     #: Returns what to hash instead of the pickle, or None if the rule does not fit this object.
     state: Callable[[Any], State | None]
     #: The subclasses whose whole state it covers too.
@@ -237,6 +242,7 @@ def _networkx_attributes(graph: Any) -> State:
 
 
 def _mpmath_precision(context: Any) -> State:
+    """Returns the precision, unless it is mpmath's default of 53 bits."""
     return {} if context.prec == 53 else {"prec": context.prec}
 
 
@@ -337,6 +343,7 @@ def h5py_attributes(opened: Any) -> State:
 
 
 def h5py_path(opened: Any) -> str:
+    """Returns the path by which a worker can reopen the object's file, or raises ValueError."""
     if not opened:
         raise ValueError("its HDF5 file is closed")
     file = opened.file

@@ -1,4 +1,9 @@
-"""Fingerprints a whole map: its code, the settings of libraries, and each call's arguments."""
+"""Fingerprints a whole map: its code, the settings of libraries, and each call's arguments.
+
+The entry point is ``fingerprint_map``. Each argument value gets a "reference", a text that
+identifies it: ``=3`` for a literal, ``~<dtype> <bytes>`` for a NumPy scalar, and ``#<fingerprint>``
+for a value that is pickled.
+"""
 
 from __future__ import annotations
 
@@ -34,6 +39,8 @@ class MapDefinition(NamedTuple):
 
 
 class MapFingerprints:
+    """Computes ``code_parts`` and ``references`` when it is created."""
+
     def __init__(self, definition: MapDefinition, found: Fingerprints) -> None:
         self.definition, self.found = definition, found
         roots = {definition.name: definition.function, **self._initializer_roots()}
@@ -71,6 +78,7 @@ class MapFingerprints:
         return shared
 
     def _refer_to_own(self, shared: list[Fingerprint]) -> None:
+        """Adds the references of the arguments that have a value for each call."""
         columns = sorted(self.definition.calls.columns.items())
         own = {k: one.values for k, one in columns if one.is_counted and not one.is_shared}
         known: dict[int, Fingerprint] = {}
@@ -88,7 +96,10 @@ class MapFingerprints:
                 self.references[name].append(reference or f"#{earlier[-1].digest}")
 
     def _refer_to_uncounted(self) -> None:
-        """Names each such value after the other arguments of its call, so that it adds nothing."""
+        """Adds the references of values that must not affect a call's identity.
+
+        Each is derived from the call's other references, and not from the value.
+        """
         calls = self.definition.calls
         uncounted = [name for name, column in calls.columns.items() if not column.is_counted]
         counted = [one for name, one in self.references.items() if name not in uncounted]
@@ -101,7 +112,7 @@ class MapFingerprints:
 
 def fingerprint_map(definition: MapDefinition) -> MapFingerprints:
     """Fingerprints a map by today's rules."""
-    # Other maps may well compare the speed of estimators.
+    # Ignore timings and n_jobs only for joblib, since other maps may compare estimators' speed.
     if type(definition.function) is not JoblibCall:
         return MapFingerprints(definition, Fingerprints())
     found = Fingerprints(ignored_effort=_estimators.EFFORT)

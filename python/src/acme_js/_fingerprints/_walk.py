@@ -123,10 +123,12 @@ class Walk:
         return digest_of(data)
 
     def _number(self, likeness: str, thing: Any) -> int:
+        """Numbers the distinct objects that have the same ``likeness``, in order of appearance."""
         twins = self._twins.setdefault(likeness, {})
         return twins.setdefault(id(thing), len(twins))
 
     def _pieces(self, value: Any) -> list[str]:
+        """Returns the texts that make up a value's digest, according to its type."""
         kind: Any = type(value)
         if kind in (list, tuple) and definitions.PLAIN.issuperset(map(type, value)):
             return [self._plain(value)]

@@ -39,7 +39,7 @@ class PickledCall(NamedTuple):
 
 
 class Origin(NamedTuple):
-    """What a growing map has from its first batch."""
+    """The code that a growing map started with, taken from its first batch."""
 
     #: The fingerprints of the function that counts as the run's code, if one does.
     code: dict[str, str] | None
@@ -47,6 +47,7 @@ class Origin(NamedTuple):
     stamps: dict[str, tuple[int, int] | None]
 
     def suits(self, batch: Batch) -> bool:
+        """Whether the user's module files that both have are unchanged since the first batch."""
         return all(batch.stamps.get(name, one) == one for name, one in self.stamps.items())
 
 
@@ -80,7 +81,7 @@ class Batch:
             getattr(function, "__closure__", None) or name == "lambda"
         )
         modules = pickled.found.users_modules
-        #: What the files of the user's modules look like. A reload changes no fingerprint.
+        #: The time and size of each module file of the user's. A reload changes no fingerprint.
         self.stamps = {name: _stamp(path) for name, path in modules.files.items()}
         self.context = self._context()
 
@@ -149,7 +150,7 @@ class Batch:
         return archive
 
     def request(self, name: str, where: dict[str, Any]) -> dict[str, Any]:
-        """Describes the map that begins with this batch. ``where`` tells of its archive."""
+        """Describes the map that begins with this batch. ``where`` locates its archive."""
         request = self.pickled.request
         pickled = {**request["pickled"], **where}
         if not self.is_code:

@@ -15,14 +15,17 @@ from acme_js._pickling._archive_stores import publishing
 
 
 class BufferFiles:
-    """``make_folder`` is called for the first buffer, so that small calls touch no disk."""
+    """Counts the references to each file: ``hold`` writes it, and the last ``release`` deletes it.
+
+    ``make_folder`` is called for the first buffer, so that small calls touch no disk.
+    """
 
     def __init__(self, make_folder: Callable[[], str]) -> None:
         self.folder = ""
         self._make_folder = make_folder
         self._lock = threading.Lock()
         self._holds: collections.Counter[str] = collections.Counter()
-        #: The buffers of the latest calls, which the next ones often have too.
+        #: The latest buffers. They get an extra hold, since the next calls often need them too.
         self._latest: Sequence[str] = ()
 
     def hold(self, names: Sequence[str], buffers: Mapping[str, memoryview]) -> None:

@@ -1,6 +1,8 @@
-"""Sends submitted calls when a worker is nearly free, and completes their futures.
+"""``CallQueue`` holds an executor's submitted calls until a worker is nearly free.
 
-A call that has not been sent can still be cancelled, as in the standard library.
+Calls are held back because one that has not been sent can still be cancelled, as in the standard
+library. ``add`` queues calls, ``_send`` passes them to ``acme serve``, and ``on_events`` completes
+their futures from its replies.
 """
 
 from __future__ import annotations
@@ -21,7 +23,7 @@ from acme_js._serve._connection import Event
 
 #: Short calls are sent ahead for this long per worker, and at most this many in all.
 AHEAD_MS, AHEAD_MAX = 100, 2000
-#: The longest of so many recent calls says how short they are.
+#: A call's duration is estimated as the longest of this many recent ones.
 DURATIONS = 5
 
 
@@ -41,7 +43,11 @@ class Call(NamedTuple):
 
 
 class CallQueue:
-    """``on_end`` gets each call that has ended or is cancelled."""
+    """A call is first waiting, then sent, and then ended. Several threads may use the queue.
+
+    ``tell`` sends a request to the server. ``on_end`` gets each call that has ended or is
+    cancelled.
+    """
 
     def __init__(
         self,
@@ -57,12 +63,12 @@ class CallQueue:
         self._waiting: collections.deque[Call] = collections.deque()
         self._sent: dict[int, Call] = {}
         self._round = 0
-        #: Those of the function whose call has ended last.
+        #: Recent durations of the function ``_measured``, to which the last ended call belongs.
         self._durations_ms: collections.deque[float] = collections.deque(maxlen=DURATIONS)
         self._measured = ""
         #: The number of calls that have not ended, by map.
         self.open: collections.Counter[int] = collections.Counter()
-        #: Why maps have stopped. Those in ``untold`` had no call to fail with that.
+        #: The error of each stopped map. It is also in ``untold`` until a future has reported it.
         self.errors: dict[int, AcmeError] = {}
         self.untold: dict[int, AcmeError] = {}
         #: Set once the server has ended.
@@ -125,6 +131,7 @@ class CallQueue:
         return [self._sent.pop(one) for one in ids if one in self._sent]
 
     def _limit(self, name: str) -> int:
+        """How many calls may be sent and unfinished: one per slot, a spare, and more if short."""
         longest_ms = max(self._durations_ms if name == self._measured else (), default=AHEAD_MS)
         further = int(AHEAD_MS / max(longest_ms, AHEAD_MS / AHEAD_MAX)) - 1
         return self._slots + 1 + min(self._slots * max(further, 0), AHEAD_MAX)
@@ -177,7 +184,7 @@ class CallQueue:
 
 
 def _request(calls: list[Call]) -> dict[str, Any]:
-    """Entries that several calls have are sent once."""
+    """Builds the ``submit`` request. Archive entries that several calls have are sent once."""
     indexes: dict[bytes, int] = {}
     described = [
         {

@@ -45,7 +45,10 @@ class _Map(NamedTuple):
 
 
 class GrowingMaps:
-    """``options`` are those of a map. ``examine`` may refuse the calls that it is shown."""
+    """Connects to the server at the first ``submit``, and holds the workers until ``close``.
+
+    ``options`` are those of a map. ``examine`` sees each pickled batch, and may raise to refuse it.
+    """
 
     def __init__(
         self,
@@ -140,10 +143,12 @@ class GrowingMaps:
         return self._channel
 
     def _place(self, function: str = "", **wish: Any) -> Any:
+        """Asks the server for a folder in which to store pickles."""
         request = {"op": "place", "function": function, "isHeld": True, **wish}
         return self._connect().ask(request)[1]
 
     def _map_for(self, batch: Batch) -> _Map:
+        """Returns a map that can take this batch, and starts one if there is none."""
         key = batch.name if self._folder else "", batch.context
         growing = next((one for one in reversed(self._maps) if one.key == key), None)
         if growing is not None and growing.origin.suits(batch):
@@ -196,9 +201,10 @@ class GrowingMaps:
 
 @contextlib.contextmanager
 def _freeing_cycles() -> Iterator[None]:
-    """Fingerprints refer to each other and to the arguments, which a program expects to be freed.
+    """Frees the reference cycles that the block creates, as soon as it ends.
 
-    They stay in the youngest generation, whose collection is quick.
+    Fingerprints refer to each other and to the arguments, which a program expects to be freed.
+    Pausing the collector keeps them in the youngest generation, whose collection is quick.
     """
     was_enabled = gc.isenabled()
     gc.disable()

@@ -1,8 +1,8 @@
 """Turns the calls of a joblib ``Parallel`` into the function and columns of a map.
 
 Each argument becomes a column, so that calls are matched by their values and shown in the table,
-and an object that all calls have is stored once. What only says how far a search has come goes
-into a column that does not identify the call.
+and an object that all calls have is stored once. scikit-learn's progress counters go into a column
+that does not identify the call. The entry point is ``map_of``.
 """
 
 from __future__ import annotations
@@ -36,17 +36,18 @@ def map_of(
     nested: tuple[Any, int | None],
     is_stored: Callable[[str], bool] = lambda _: False,
 ) -> tuple[JoblibCall, Columns]:
-    """``nested`` has the backend and the ``n_jobs`` for a ``Parallel`` inside a call.
+    """Returns the function and the argument columns of a map that makes these calls.
 
-    Calls of several functions may come in another order each time, so their map keeps a name
-    that ``is_stored``.
+    ``nested`` has the backend and the ``n_jobs`` for a ``Parallel`` inside a call. Calls of several
+    functions may come in another order each time, so their map is named after a function for which
+    ``is_stored`` finds a run, if there is one.
     """
     functions = [one.function if _is_wrapper(one) else one for one, _, _ in items]
     common = functions[0] if all(_is_same(one, functions[0]) for one in functions) else None
     named = {name for _, _, keywords in items for name in keywords}
     positional = positional_names(common, max(len(args) for _, args, _ in items), named)
     contexts: dict[tuple[int, ...], Any] = {}
-    # It marks the calls that run out of memory: see `_unfinished_fits.py`.
+    # This id marks the calls that run out of memory: see `_unfinished_fits.py`.
     attempt = uuid.uuid4().hex
     rows = []
     for function, (outer, args, keywords) in zip(functions, items, strict=True):
@@ -79,7 +80,7 @@ def map_of(
 
 
 def refuse_writable_files(pickled: PickledMap) -> None:
-    """With joblib's own backends, such an array is a common way to return results."""
+    """Raises for a writable memmap, a common way to return results with joblib's own backends."""
     for name in pickled.found.writable_files:
         raise TypeError(
             f"{name} holds a np.memmap that is open for writing, but with the backend acme "
@@ -134,7 +135,7 @@ def _take_bookkeeping(row: dict[str, Any]) -> dict[str, Any]:
 
 
 def _is_same(one: Any, other: Any) -> bool:
-    """Each access to a method makes a new object."""
+    """Compares functions by identity, but methods by ``==``, since each access makes a new one."""
     return one is other or (isinstance(one, types.MethodType) and one == other)
 
 

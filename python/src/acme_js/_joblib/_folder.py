@@ -1,4 +1,9 @@
-"""The ``output_dir`` of a joblib block, in which each ``Parallel`` call is a numbered run."""
+"""Manages the ``output_dir`` of a joblib block (a ``with parallel_config(...)`` statement).
+
+The block's first ``Parallel`` stores its run in the subfolder ``0``, the next in ``1``, and so on.
+When the program runs again, they may come in another order. ``BlockFolder.arrange`` therefore has
+``acme serve`` move the matching stored run to the current number.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +28,7 @@ _REFUSALS = ("INPUTS_CHANGED", "CODE_CHANGED", "RESULTS_DOUBTFUL")
 class BlockFolder:
     def __init__(self, path: str | os.PathLike[str]) -> None:
         self.path = os.path.abspath(os.path.expanduser(path))
-        #: Held from :meth:`next_run` to :meth:`arrange`, since a step may take a later one's run.
+        #: Held from :meth:`next_run` to :meth:`arrange`, which may move a later number's run.
         self.lock = threading.Lock()
         #: The folder of a run that has a large array, by the array's file name.
         self.arrays: dict[str, str] = {}
@@ -42,7 +47,8 @@ class BlockFolder:
     def arrange(
         self, connection: Connection, request: dict[str, Any], options: dict[str, Any]
     ) -> dict[str, Any]:
-        """Moves the stored run that has the calls of a map to :meth:`next_run`, and counts on."""
+        """Moves the stored run with this map's calls to :meth:`next_run`, and advances the number.
+        """
         number, self._count = self._count, self._count + 1
         self._is_refused = False
         step = {"block": self.path, "number": number, "displaced": self._displaced, "map": request}

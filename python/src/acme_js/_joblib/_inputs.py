@@ -5,6 +5,8 @@ refills a buffer, and the arguments together may not fit into memory. So each ar
 it comes, a large one into a file. A call gets the copy only if the original has changed since, or
 was given up to free its memory. Otherwise it gets the original, which may be the same object as
 another argument or a variable.
+
+Start at ``YieldedCalls``. The ``_Copy`` classes hold the copies, and ``_Spill`` is their file.
 """
 
 from __future__ import annotations
@@ -40,11 +42,15 @@ PIECE_BYTES = 2**20
 #: How often the pages of the file leave this process's memory while it hashes and stores them.
 RELEASE_SECONDS = 0.01
 
+#: Replaces a copy's ``original`` once that has changed or has been freed.
 _GONE = object()
 
 
 class YieldedCalls:
-    """Without ``is_generated``, the calls come from a collection, and are kept as they are."""
+    """Use ``add`` for each call, then ``finished`` to get them all, and finally ``close``.
+
+    Without ``is_generated``, the calls come from a collection, and are kept as they are.
+    """
 
     def __init__(self, folder: str | None, is_generated: bool) -> None:
         self._is_generated = is_generated
@@ -128,6 +134,7 @@ class YieldedCalls:
         return False
 
     def _release(self) -> None:
+        """Frees the large originals that the program no longer refers to."""
         self._released_at = self._file.size
         for copy in reversed(self._heavy):
             # The two references are the attribute and the argument.
@@ -231,7 +238,7 @@ def _value(argument: Any) -> Any:
 
 
 def _is_kept(value: Any) -> bool:
-    """Whether a copy would be another thing, or take more memory than the value does."""
+    """Whether a value is passed on uncopied, since a copy would lose its identity or be larger."""
     if type(value) is numpy.ndarray:
         return _arrays.stored_bytes(value) < value.nbytes or _arrays.writes_to_file(value)
     kinds = (*definitions.DEFINITIONS, numpy.memmap, numpy.number)
@@ -290,7 +297,10 @@ class _Unpickler(pickle.Unpickler):
 
 
 class _Spill:
-    """A file without a name, of which a kill leaves nothing. It is mapped once it is complete."""
+    """A temporary file without a name, so that a killed process leaves nothing behind.
+
+    It is mapped into memory once it is complete.
+    """
 
     def __init__(self, folder: str | None) -> None:
         self._folder = folder
@@ -328,7 +338,7 @@ class _Spill:
 
     @contextlib.contextmanager
     def releasing_pages(self) -> Iterator[None]:
-        """Pages that were read count as this process's memory until they are released."""
+        """Regularly releases the mapped pages, which count as this process's memory once read."""
         mapped, has_ended = self._mapped, threading.Event()
 
         def release() -> None:

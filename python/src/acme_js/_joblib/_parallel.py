@@ -32,11 +32,11 @@ class ParallelCalls:
         self._is_generated = getattr(parallel, "n_tasks", None) is None
         self._n_jobs: int = parallel._cached_effective_n_jobs
         parallel.pre_dispatch = pre_dispatch
-        # joblib then passes each call on before the generator goes on, and may change its values.
+        # joblib then hands over each call before the generator continues and can change its values.
         parallel.batch_size = parallel._cached_effective_n_jobs = 1
 
     def _suspend_timeout(self) -> None:
-        """The map limits each call. joblib would also count the wait for a job."""
+        """Disables joblib's timeout, which would count the wait for a job. The map has its own."""
         self._parallel.timeout = None
 
     def _restore_timeout(self) -> None:

@@ -2,6 +2,8 @@
 
 The run's report needs this to name that candidate. It cannot be derived from the calls, because
 ``refit`` may change while they stay the same.
+
+``describe_search`` finds the search on the call stack, and ``record_search`` writes that to a file.
 """
 
 from __future__ import annotations
@@ -41,7 +43,11 @@ def describe_search(items: Sequence[Item]) -> dict[str, Any] | None:
 
 
 def record_search(search: dict[str, Any], folder: str, version: str) -> None:
-    """The file is named after the calls, since the run may still refuse them and keep others."""
+    """Writes the description into the run folder.
+
+    The file is named after the hash of the inputs, since the run may still refuse these inputs and
+    keep its earlier ones.
+    """
     _, inputs_hash = version.split()
     path = os.path.join(folder, ".acme", f"search-{inputs_hash[:_HASH_DIGITS]}.json")
     temporary = f"{path}.{uuid.uuid4().hex}.tmp"

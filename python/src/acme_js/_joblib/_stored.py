@@ -61,7 +61,7 @@ class StoredCalls(ParallelCalls):
 
     def start(self) -> None:
         """Computes the calls. If ``Parallel`` returns a generator, they go on in a thread."""
-        # It is aborting if its generator has raised.
+        # `Parallel` is aborting if the generator of its inputs has raised.
         if not self._callbacks or self._parallel._aborting:
             return
         try:
@@ -112,7 +112,7 @@ class _BlockMap(ParallelMap):
 
     #: With joblib's own backends, each call gets a copy in the same state.
     _splits_generators = False
-    #: Its run, once the map is written. It refuses reads once it is another map's.
+    #: Its run, set once the map is written. Reads raise if another map has replaced it.
     step: Run
 
     def __init__(self, series: SeriesDisplay, /, *args: Any, **keywords: Any) -> None:

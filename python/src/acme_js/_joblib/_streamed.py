@@ -38,6 +38,7 @@ class IdleMaps:
         self._idle: tuple[dict[str, Any], GrowingMaps] | None = None
 
     def take(self, options: dict[str, Any], display: Display) -> GrowingMaps:
+        """Returns the kept maps if they have the same options, and otherwise new ones."""
         idle = self.replace(None)
         # The arguments of an initializer may be arrays, which have no truth value.
         if idle and all(_is_same(idle[0].get(k), options.get(k)) for k in {*idle[0], *options}):
@@ -52,6 +53,7 @@ class IdleMaps:
         return before
 
     def keep(self, idle: tuple[dict[str, Any], GrowingMaps] | None) -> None:
+        """Keeps these maps, or none, and closes the maps that were kept before."""
         if before := self.replace(idle):
             before[1].close()
 
@@ -61,7 +63,7 @@ def _is_same(one: Any, other: Any) -> bool:
 
 
 class StreamedCalls(ParallelCalls):
-    """Pickles calls in groups, since that hashes the arrays which they share only once."""
+    """Submits calls in groups while it reads them, so that shared arrays are hashed only once."""
 
     def __init__(
         self,
@@ -95,7 +97,7 @@ class StreamedCalls(ParallelCalls):
         if not self._callbacks:
             return
         self._read_ahead()
-        # It is aborting if its generator has raised.
+        # `Parallel` is aborting if the generator of its inputs has raised.
         if self._parallel._aborting:
             return
         series = self._series()
@@ -139,7 +141,7 @@ class StreamedCalls(ParallelCalls):
         return self._parallel._original_iterator is not None and not self._parallel._aborting
 
     def _submit(self) -> str:
-        """Returns the name of the function."""
+        """Submits the calls that were read so far, and returns the name of their function."""
         assert self._maps is not None
         callbacks, size = self._callbacks, self._inputs.size
         with self._inputs.finished() as items:
@@ -156,7 +158,10 @@ class StreamedCalls(ParallelCalls):
         return str(function.__name__)
 
     def _deliver_all(self) -> None:
-        """joblib reads one more input for each result that it gets."""
+        """Passes results to joblib and submits further calls, until none is left.
+
+        joblib reads one more input for each result that it gets.
+        """
         while self._open and not self._parallel._aborting:
             # Results do not wait for a slow generator, nor does that wait for slow calls.
             may_read_more = self._read_ahead()

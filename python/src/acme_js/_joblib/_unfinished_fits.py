@@ -3,6 +3,9 @@
 scikit-learn scores such a fit as failed, so its call succeeds and the result is stored. The
 ``Parallel`` that made the call gets that result, as with any backend. A later one computes it
 again.
+
+The worker wraps such a result in a marker with the id of its attempt. ``is_unfinished`` tests the
+marker, ``repeat`` computes those calls again, and ``unmarked`` unwraps results for the caller.
 """
 
 from __future__ import annotations
@@ -42,6 +45,7 @@ def _call_numbers(run: Run) -> list[int]:
 
 
 def unmarked(results: list[Any]) -> list[Any]:
+    """Unwraps the results that are marked as out of memory, and warns if there are any."""
     if count := sum(map(_is_marked, results)):
         calls = f"{count} of {len(results)} calls" if len(results) > 1 else "a call"
         warn(

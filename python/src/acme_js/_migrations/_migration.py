@@ -82,6 +82,7 @@ def migrate(
 def _from_0_5(
     stored: dict[str, Any], old: MapFingerprints, settings: Settings
 ) -> Migration:
+    """Migrates a run that has today's format, but may have the three former rules."""
     former: dict[str, Any] = {"references": old.references}
     parts = {**old.code_parts, **old.setting_parts(settings)}
     # Once the run has today's parts, the former ones would hide a change of a resolved value.
@@ -99,6 +100,7 @@ def _format_of_results(stored: dict[str, Any]) -> int:
 
 
 def _was_sent(name: str, values: dict[str, Any], began: int) -> bool:
+    """Whether the format ``began`` sent this library's settings, or none of them counts."""
     library = LIBRARIES[name]
     return library.since <= began or not any(map(library.counts, values))
 

@@ -42,11 +42,13 @@ _MAIN = Call(importlib.import_module, "__main__")
 _CLASS_IDS = Call(getattr, cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_CLASS")
 _CLASSES = Call(getattr, cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_ID")
 
-#: The classes that calls have got, by fingerprint. One that a function defines has no other name.
+#: The classes sent to calls, by fingerprint. A result can find a function's local class only here.
 sent_classes: weakref.WeakValueDictionary[str, type] = weakref.WeakValueDictionary()
 
 
 class ArchiveWriter:
+    """Writes one archive. ``found`` must already have fingerprinted the function and arguments."""
+
     def __init__(
         self,
         found: Fingerprints,

@@ -16,7 +16,10 @@ from typing import IO, Any
 
 
 class FolderArchive(contextlib.ExitStack):
-    """Complete at the end of its ``with`` block. It reuses the large buffers of earlier maps."""
+    """Use it in a ``with`` block, whose end publishes the zip file.
+
+    It reuses the large buffers of earlier maps.
+    """
 
     def __init__(self, folder: str, syncs: bool, is_private: bool) -> None:
         super().__init__()
@@ -54,7 +57,7 @@ class FolderArchive(contextlib.ExitStack):
 
 
 class MemoryArchive:
-    """Its large buffers are the program's own memory, and must be used before that changes."""
+    """Copies small entries, but only refers to large buffers: use those before they change."""
 
     def __init__(self, is_private: bool) -> None:
         self.is_private = is_private

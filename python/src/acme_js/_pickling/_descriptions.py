@@ -1,4 +1,8 @@
-"""Describes objects that a table cannot hold, in texts that are the same in every process."""
+"""Describes objects that a table cannot hold, in texts that are the same in every process.
+
+Labels and error messages use ``brief``. ``detailed`` is for unequal values whose brief texts are
+the same.
+"""
 
 from __future__ import annotations
 

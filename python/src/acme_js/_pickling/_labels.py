@@ -8,6 +8,8 @@ of an argument never look the same:
   fingerprint: ``ndarray (500, 2) #3fa2c1``.
 - Values such as ``"a.csv"`` and ``Path("a.csv")`` keep their label, and a further column
   ``<argument>_type`` tells them apart.
+
+``describe_arguments`` labels all arguments of a map, and ``labels_of`` the values of one.
 """
 
 from __future__ import annotations

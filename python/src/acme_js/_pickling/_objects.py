@@ -51,7 +51,8 @@ class PickledMap:
     def of(
         cls, function: Callable[..., Any], name: str, calls: Calls, initializer: tuple[Any, Any]
     ) -> PickledMap:
-        """Begins again if fingerprinting has loaded further modules of the user's."""
+        """Creates the map, a second time if fingerprinting has loaded more of the user's modules.
+        """
         pickled = cls(function, name, calls, initializer)
         is_outdated = pickled.found.users_modules.are_outdated()
         return cls(function, name, calls, initializer) if is_outdated else pickled
@@ -120,7 +121,10 @@ class PickledMap:
         self.generators = SharedGenerators(self._map, earlier, used)
 
     def start_streams(self, position: int, copies: dict[int, Any]) -> None:
-        """Does for a call in this process what a worker does. ``copies`` is by original's id."""
+        """Seeds the copied generators for a call in this process, as a worker would.
+
+        ``copies`` maps the id of each original to its copy.
+        """
         for _, original, root, _ in self.generators.split if self.generators else ():
             if copies.get(id(original), original) is not original:
                 key = key_of_call(self._map.references, position % self._map.definition.calls.count)

@@ -48,7 +48,11 @@ _CONTEXT_SETTERS = {"chdir", "putenv", "load_dotenv", "setup_root", "cd", "env",
 
 
 class Authors:
-    """``imports`` are the modules that a worker imports first, and ``mapped`` is the function."""
+    """Sorts the names in the source by who uses them: ``imports``, ``calls`` or ``program``.
+
+    The argument ``imports`` has the modules that a worker imports first, and ``mapped`` is the
+    function.
+    """
 
     def __init__(
         self, modules: UsersModules, reach: Reach, imports: list[str], mapped: Any
@@ -65,7 +69,7 @@ class Authors:
         wrappers = (one for one in reach.functions if one.__code__.co_flags & inspect.CO_NESTED)
         self._of_calls.update(one.__code__.co_name for one in wrappers)
         self._of_calls.add(self._root)
-        #: What the code of the calls does, which has run here if the user has tried it.
+        #: The names that the calls' code uses. That code has run here if the user has tried it.
         self.calls = Uses()
         for function in self.functions:
             if not function.names.isdisjoint(self._of_calls):
@@ -73,13 +77,13 @@ class Authors:
             if function.is_cached_property:
                 self.calls.assigned |= function.names
         repeated = _with_their_imports(imports, sources)
-        #: What the imports do that workers repeat.
+        #: The names used by the imports that workers repeat.
         self.imports = followed([sources[name].top for name in repeated], self.functions)
         # A program whose text is unknown may have done anything.
         start = [*(x.top for x in cells), Uses(named=_running_functions(), is_dynamic=not texts)]
         self._names = collections.Counter(x for one in self.functions for x in one.names)
         self._modules = {id(x): name for name, one in sources.items() for x in one.functions}
-        #: The modules that the program imports or is running, and the variables of each class.
+        #: The modules that the program imports or is running.
         self._near = {name for one in cells for name in one.imported}
         on_stack = (str(one.f_globals.get("__name__")) for one in program_stack())
         self._near.update(name.rpartition(".")[2] for name in on_stack)
@@ -88,7 +92,7 @@ class Authors:
         #: What the program plainly does. In a large package, names soon lead to all of its code.
         self.program = followed(start, self.functions, self._part_of_program, CALL_DEPTH_MAX)
         self.program.assigned.update(name for one in others for name in one.assigned)
-        #: What it may do, which is a reason to compare values and no more.
+        #: A wider estimate of ``program``, used only to choose which values to compare.
         self._possible = followed([*start, *others], self.functions, self._run_by_program)
         late = [*_after_first_import(cells, sources), *others]
         running = Uses(named=_running_functions())
@@ -97,12 +101,14 @@ class Authors:
         self.has_changed_context = _changes_context(after)
 
     def _run_by_program(self, function: Function, program: Uses) -> Uses | None:
+        """Returns a function's uses, or None if it belongs to the calls and not to the program."""
         if function.names.isdisjoint(self._of_calls):
             return function.uses
         is_called = self._root not in function.names and function.names & program.called
         return function.uses if is_called else None
 
     def _part_of_program(self, function: Function, program: Uses) -> Uses | None:
+        """Like ``_run_by_program``, but omits ambiguous names and the caches that calls fill."""
         uses = self._run_by_program(function, program)
         if uses is None or not self._is_meant(function, program):
             return None
@@ -110,7 +116,11 @@ class Authors:
         return function.settings if function.names & self._of_calls else uses
 
     def _is_meant(self, function: Function, program: Uses) -> bool:
-        """A name such as ``update`` means a function only if the program has its owner at hand."""
+        """Whether the program's use of a name refers to this function.
+
+        A common name such as ``update`` does only if the program also uses the function's module or
+        class.
+        """
         module = self._modules.get(id(function))
         is_rare = all(self._names[x] <= NAMESAKES_MAX and x not in _COMMON for x in function.names)
         if is_rare or module is None:

@@ -2,6 +2,8 @@
 
 This is the last resort, since an import may be slow. It is needed for a value that the program may
 have changed, and that does not follow from the text of its module.
+
+``freshly_imported`` is the entry point, and ``answer`` is what the other process runs.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ from acme_js._user_code._modules import UsersModules
 #: After this time, the values count as stored by the program.
 IMPORT_SECONDS_MAX = 600
 
-#: None stands for a variable that the import does not make. Those of a failed import are missing.
+#: Each variable after the import: None if it is undefined, and no entry if the import has failed.
 Imported = dict[Place, Snapshot | None]
 
 _START = (
@@ -32,12 +34,12 @@ _START = (
     "from acme_js._program._fresh_import import answer; answer(*pickle.loads(request))"
 )
 
-#: What has been seen of the present versions of the modules, and for which places it was asked.
+#: Caches the snapshots and the places already requested, for the present versions of the modules.
 _known: dict[Any, tuple[Imported, set[Place]]] = {}
 
 
 def freshly_imported(modules: UsersModules, imports: list[str], places: list[Place]) -> Imported:
-    """``imports`` are the modules that a worker imports."""
+    """Returns snapshots of ``places`` after ``imports``, the modules that a worker imports."""
     # A reload gives a module a new spec, and may have read other data.
     versions = [(id(sys.modules[k].__spec__), _changed(x)) for k, x in modules.files.items()]
     key = (*imports, *versions)

@@ -82,7 +82,7 @@ class Event:
     conditions: list[tuple[Condition, Scope, int]]
 
     def has_run(self) -> bool | None:
-        """None if that cannot be told any more."""
+        """Whether the statement ran, or None if its conditions can no longer be evaluated."""
         outcomes = [_holds(*one) for one in self.conditions]
         return False if False in outcomes else None if None in outcomes else True
 
@@ -91,7 +91,10 @@ class Event:
 
 
 class History:
-    """``is_repeated`` tells the functions that calls run themselves, which are left out."""
+    """Collects ``events`` in the order in which they ran.
+
+    It skips the functions for which ``is_repeated`` is true, because calls run those themselves.
+    """
 
     def __init__(self, is_repeated: Callable[[types.FunctionType], bool]) -> None:
         self.events: list[Event] = []
@@ -158,6 +161,7 @@ class History:
                     scope.home_of(name).assigned[name] = value
 
     def _follow(self, call: ast.Call, event: Event, callers: tuple[types.CodeType, ...]) -> None:
+        """Adds the statements of the called function, if it is one of the user's."""
         function = event.scope.resolve(call.func)
         if type(function) is not types.FunctionType or not is_users_scope(function.__globals__):
             return

@@ -3,6 +3,7 @@
 Workers get only what the code names. Usually a lookup by ``globals()[name]`` or ``eval`` then
 raises an error with advice. This file detects the cases that would go wrong silently: a function
 that shadows a built-in one, ``__subclasses__()``, and code that searches ``globals()``.
+Each case has one public function, in that order.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ _SILENT_METHODS = {"get", "items", "keys", "values"}
 
 
 def shadowing_functions(found: Fingerprints) -> dict[str, Any]:
-    """The notebook's functions that a text may call, by name."""
+    """The notebook's functions that a formula or ``eval`` string may call, by name."""
     names: set[str] = set()
     if not _FORMULA_LIBRARIES.isdisjoint(one.partition(".")[0] for one in found.modules):
         names |= _OF_FORMULAS | found.called_in_texts

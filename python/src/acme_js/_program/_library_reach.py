@@ -1,4 +1,8 @@
-"""Finds the modules and packages that a map's code can reach, also through other packages."""
+"""Finds the modules and packages that a map's code can reach, also through other packages.
+
+``"scipy" in LibraryReach(found)`` tests one of them. A library's set-up, or an upgrade of it,
+matters to a map only if its calls can reach that library.
+"""
 
 from __future__ import annotations
 

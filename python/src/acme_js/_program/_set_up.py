@@ -3,6 +3,9 @@
 ``settings.py`` reads the settings of a few libraries. For all others, the statements that the
 program has run are searched for assignments such as ``prefs.codegen.target = "numpy"``, whose
 values are read now, and for calls such as ``gin.parse_config_file(path)``, which are made again.
+
+Start at ``SetUp``. For each statement of the ``History``, ``_candidates`` finds the library objects
+that it touches. ``_assignment``, ``_call``, ``_block`` or ``_registration`` then builds a step.
 """
 
 from __future__ import annotations
@@ -47,6 +50,8 @@ class _Chain(NamedTuple):
 
 
 class _Step(NamedTuple):
+    """One piece of set-up, as source code that a worker runs."""
+
     library: str
     #: How messages name it. It has no arguments, which may be secrets.
     label: str
@@ -56,6 +61,7 @@ class _Step(NamedTuple):
     #: The modules that the program had imported before it.
     imports: tuple[str, ...] = ()
     cell: int = -1
+    #: Whether the step is part of the map's fingerprint.
     counts: bool = True
 
 
@@ -63,7 +69,10 @@ _Maker = Callable[[_Chain, ast.expr, Event], _Step | None]
 
 
 class SetUp:
-    """Create it once the map's code and arguments are fingerprinted."""
+    """Finds the ``steps`` for workers, and their fingerprints (``parts``).
+
+    Create it once the map's code and arguments are fingerprinted.
+    """
 
     def __init__(self, found: Fingerprints, reach: LibraryReach, initializer: Any) -> None:
         self._found, self._reach = found, reach
@@ -182,6 +191,7 @@ def _candidates(
 
 
 def _chain_of(node: ast.expr, event: Event, imports: dict[str, None], left: int) -> _Chain | None:
+    """Traces an expression back to a library, through at most ``left`` variables."""
     match node:
         case ast.Attribute(inner) | ast.Subscript(inner) | ast.Call(inner, [], []):
             is_call = isinstance(node, ast.Call)
@@ -281,6 +291,7 @@ def _registration(chain: _Chain, callee: ast.expr, event: Event) -> _Step | None
 
 
 def _repeated(chain: _Chain, call: ast.Call, event: Event, template: str) -> _Step:
+    """Builds a step that makes the call again, at the place of ``{}`` in ``template``."""
     again = ast.Call(chain.node, call.args, call.keywords)
     variables = _variables_of(again, event) if event.has_run() else None
     # A setter may change its argument, which calls may have as a variable too.

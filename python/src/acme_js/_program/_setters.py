@@ -1,4 +1,9 @@
-"""Tells which functions and attributes of installed libraries hold their settings."""
+"""Guesses which statements change an installed library's settings, for ``_set_up.py``.
+
+Libraries do not declare that, so the guess rests on names, and on the source of the called
+function. ``library_of`` and ``may_affect_values`` rule out what cannot affect a result.
+``is_setter`` then judges a call, and ``is_settings_block`` a ``with`` statement.
+"""
 
 from __future__ import annotations
 
@@ -40,6 +45,7 @@ _WITHOUT_EFFECT = re.compile(
     r"|plot|viz|warn|thread|num_?threads|device|cache|seed|rng_state|profil|sharing_strategy|start_method)"
     r"|Logger|Seed|Threads|Log(Level)?\b"
 )
+#: Names that suggest a setter, such as ``set_backend`` or ``enable_x64``.
 _SETTER = re.compile(
     r"(?i:set\w*|add_\w+|\w+_(config|settings|defaults|options|preferences|limit))"
     r"|(?i:use|dontuse|enable|disable|activate|register|unregister|define|update|reset|patch"
@@ -54,6 +60,7 @@ _OF_OUTPUT = {"open", "write", "print", "mkdir", "makedirs"}
 _CONTEXT = re.compile(r"(?i)config|context|option|scope|setting|set(_|$)|enable|evaluate|autocast")
 _MUTATORS = {"update", "append", "add", "insert", "extend", "setdefault", "pop", "remove", "clear"}
 _MUTATORS |= {"discard"}
+#: Variables that hold a library's bookkeeping, so that writing them sets nothing up.
 _NO_SETTING = re.compile(r"(?i)cache|memo|lock|count|log|warn|seen|stack|pool")
 
 
@@ -117,7 +124,7 @@ def _nodes_of(function: types.FunctionType) -> list[ast.AST]:
 
 
 def _returns_value(function: types.FunctionType) -> bool:
-    """Such a function is called to show its value, and may fill a variable on its first use."""
+    """Whether it returns more than a constant. It is then a getter, even if it fills a cache."""
     results = [one.value for one in _nodes_of(function) if isinstance(one, ast.Return)]
     return any(one is not None and not isinstance(one, ast.Constant) for one in results)
 

@@ -71,7 +71,7 @@ class Place(NamedTuple):
 
 
 class Snapshot(NamedTuple):
-    #: Of a value with members, only what it is besides them.
+    #: The digest of the whole value, or only its kind if it has ``members``.
     digest: str
     members: dict[Step, Snapshot] | None
 
@@ -91,6 +91,7 @@ class Snapshots:
         return Snapshot(self.kind(value), inner)
 
     def kind(self, value: Any) -> str:
+        """Describes a value's type, or which function it is, without its contents."""
         if type(value) is types.FunctionType:
             code = value.__code__
             return f"{value.__globals__.get('__name__')} {code.co_name} {code.co_freevars}"

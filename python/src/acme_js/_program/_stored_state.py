@@ -38,7 +38,10 @@ class Change(NamedTuple):
 
 
 class StoredState:
-    """Create it once ``found`` has seen the function and all arguments."""
+    """Finds the ``changes`` when it is created. "Stored" here means set by the program.
+
+    Create it once ``found`` has seen the function and all arguments.
+    """
 
     def __init__(self, found: Fingerprints, function: Any, initializer: Any) -> None:
         self._found, self._modules = found, found.users_modules
@@ -67,6 +70,7 @@ class StoredState:
             self._links.setdefault(id(link.value), []).append(link)
 
     def added_to(self, parts: dict[str, str]) -> dict[str, str]:
+        """Returns the map's code fingerprints, extended by those of the changes."""
         return {**parts, **{k: parts.get(k, "") + one for k, one in self._parts.items()}}
 
     def steps(self) -> list[Any]:
@@ -184,6 +188,7 @@ class StoredState:
         return not self._snapshots.fingerprint(value).startswith(UNSENDABLE)
 
     def _differences(self, place: Place, value: Any, before: Snapshot | None) -> Iterator[Change]:
+        """Yields the changes that turn ``before``, the imported value, into ``value``."""
         members, program = self._snapshots.members(place, value), self._authors.program
         is_assigned = place.name in (program.keys if place.is_item else program.assigned)
         is_new_item = before is None and place.is_item
@@ -284,6 +289,7 @@ class StoredState:
             yield from self._snapshots.places(*variable)
 
     def _count(self) -> dict[str, str]:
+        """Fingerprints the changes, so that they count as part of the map's code."""
         self._found.modules.update(one.place.module for one in self.changes)
         roots = {str(x.place): x.value for x in self.changes if x.apply is not module_state.remove}
         parts = self._found.further_parts(roots)

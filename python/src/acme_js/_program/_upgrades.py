@@ -1,4 +1,8 @@
-"""Finds the packages that were upgraded after this process had imported them."""
+"""Finds the packages that were upgraded after this process had imported them.
+
+Workers would import the new version, and so run other code than this process. ``upgrades``
+describes each such package, and the map is then refused.
+"""
 
 from __future__ import annotations
 

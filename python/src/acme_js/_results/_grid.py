@@ -2,6 +2,8 @@
 
 A set of columns is a grid if each combination of their values occurs in exactly one call. All other
 columns then follow from those, and become coordinates. Without a grid, the only axis is ``call``.
+
+``_xarray.py`` creates a ``Grid`` from the ``Input`` columns; ``_find_axes`` does the search.
 """
 
 from __future__ import annotations

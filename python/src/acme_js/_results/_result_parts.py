@@ -1,4 +1,9 @@
-"""Splits a call's result into named parts, as the table does, and converts them to arrays."""
+"""Splits a call's result into named parts, as the table does, and converts them to arrays.
+
+``_xarray.py`` calls ``split`` on each result, or ``split_stacked`` if the run has a
+``result_shape``, and then ``part_of`` on each piece. For example, ``{"loss": 0.1, "curve": array}``
+becomes the parts ``loss`` and ``curve``.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Collects an array per call in one array, whose type changes no value and has room for NaN."""
+"""Stacks the arrays that the calls returned into one array, for ``to_xarray``.
+
+``Stack``, at the end, collects the rows. ``common_dtype`` chooses a type that changes no value and
+has room for NaN where a call has no result. ``Memory`` refuses arrays that would not fit.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +65,10 @@ def with_gaps(array: Any, shape: Sequence[int]) -> Any:
 
 
 class Memory:
-    """Refuses arrays beyond the memory. The system would grant them, and kill the process later."""
+    """Allocates arrays within the free memory, and raises for one that does not fit.
+
+    The system would grant such an array, and kill the process later.
+    """
 
     def __init__(self, limit_bytes: int) -> None:
         self._free = limit_bytes

@@ -12,6 +12,7 @@ EXACT_INTEGERS = 2**53
 
 def frame_of(rows: list[dict[str, Any]], columns: list[str], inputs: list[str]) -> Any:
     """Builds the frame. Rows may lack fields, such as the results of a failed call."""
+    # Inputs and results lie between the first column, `call`, and `status`.
     fields = set(columns[1 : columns.index("status")])
     series = {}
     for name in columns:

@@ -1,4 +1,9 @@
-"""Rebuilds a call's result from the data that ``acme serve`` has read."""
+"""Rebuilds a call's result from the data that ``acme serve`` has read.
+
+``Values.of`` decodes a result, and ``exception_in`` a failed call's exception. A result comes as a
+pickle. If it also has a "recipe", the pickle holds only its arrays, and the recipe is a second
+pickle that restores the original Python types from them.
+"""
 
 from __future__ import annotations
 
@@ -57,6 +62,8 @@ def exception_in(encoded: str | None) -> BaseException | None:
 
 
 class _Unpickler(pickle.Unpickler):
+    """Resolves a recipe's references to ``datasets``, and reuses the notebook's own classes."""
+
     def __init__(
         self, data: bytes, values: Values, is_trusted: bool, datasets: Sequence[Any] = ()
     ) -> None:
@@ -111,6 +118,7 @@ def _qualified_name(skeleton: Sequence[Any]) -> str:
 
 
 def _rebuilt(array: Any, description: Any) -> Any:
+    """Converts an array back to the Python or NumPy type that ``description`` names."""
     if description == "bytes":
         return array.item().encode() if array.dtype.kind in "UO" else array.tobytes()
     if isinstance(description, str):

@@ -1,6 +1,9 @@
 """Builds the ``xarray.Dataset`` of a run from the rows of its table and its results.
 
 Each result is written into its place as it arrives, so that no result is held twice.
+
+The entry point is ``dataset_of``. ``Grid`` gives each call its place, and ``_Results`` collects one
+``_Variable`` for each part of the results.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Uses a connection from several threads, while events arrive between requests."""
+"""Lets several threads share one connection to ``acme serve``, as an ``Executor`` needs.
+
+A plain ``Connection`` reads only while a request waits. A ``Channel`` reads all the time, so that
+results also arrive between requests.
+"""
 
 from __future__ import annotations
 
@@ -15,9 +19,10 @@ from acme_js._serve._connection import Connection, Event
 
 
 class Channel:
-    """One thread reads, and another passes events on, since their handler may ask in turn.
+    """Owns the connection until a request with ``is_last`` is answered, or the server ends.
 
-    If the server ends, the last event is ``lost``, with the ``error``.
+    One thread reads, and another calls ``on_events``, since that handler may itself wait for an
+    answer. If the server ends, the last event is ``lost``, with the ``error``.
     """
 
     def __init__(

@@ -1,4 +1,8 @@
-"""Starts ``acme serve`` and exchanges JSON lines with it; see ``docs/reference/serve.md``."""
+"""Starts ``acme serve`` and exchanges JSON lines with it; see ``docs/reference/serve.md``.
+
+``acme serve`` is the Node process that runs maps and reads runs for Python. Most callers need only
+``Connection.ask``. ``_channel.py`` uses the lower-level ``send``, ``tell`` and ``read``.
+"""
 
 from __future__ import annotations
 
@@ -111,7 +115,7 @@ class Connection:
         raise AcmeError(error["message"], error["code"])
 
     def begin(self) -> None:
-        """Prepares for a new user's requests."""
+        """Prepares for the next caller, by skipping old log records and any abandoned request."""
         if self.cluster is None:
             # Idle workers are replaced as needed, so their fate does not concern this request.
             self._log_start_ms = int(time.time() * 1000)
@@ -126,6 +130,7 @@ class Connection:
         return self._requests
 
     def tell(self, line: dict[str, Any]) -> None:
+        """Writes one line as it is. Unlike ``send``, it adds no id, so no answer is awaited."""
         text = json.dumps(line, allow_nan=False, default=_plain)
         assert self._process.stdin is not None
         with contextlib.suppress(BrokenPipeError):
@@ -134,7 +139,10 @@ class Connection:
             self._process.stdin.flush()
 
     def _context(self, op: str) -> dict[str, Any]:
-        """What the server takes over. One with a cluster outlives changes of the environment."""
+        """Returns the directory, variables and arguments that the server adopts for a request.
+
+        A server with a cluster keeps running while this process's environment changes.
+        """
         if op == "interrupt":
             return {}
         if op not in MAP_REQUESTS:
@@ -200,6 +208,7 @@ def _command_line() -> list[str]:
 
 
 def is_in_observed_call() -> bool:
+    """Whether this process runs a map's call whose use of files is being recorded."""
     return RECORDS_VARIABLE in os.environ
 
 

@@ -163,6 +163,7 @@ def _cached_code(module: Any) -> Any:
 
 @functools.cache
 def process_start() -> float:
+    """When this process started, in seconds since the epoch; minus infinity without ``/proc``."""
     try:
         ticks = int(pathlib.Path("/proc/self/stat").read_text().rpartition(")")[2].split()[19])
         # Round up, so that a file written just before the start does not count as edited.

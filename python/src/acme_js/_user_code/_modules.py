@@ -1,4 +1,8 @@
-"""The modules that this process has loaded from the user's folders."""
+"""Lists the modules that this process has loaded from the user's folders, not from packages.
+
+Workers must import the same files, and an edit to one may outdate results. ``UsersModules`` records
+where they are and how an import finds them.
+"""
 
 from __future__ import annotations
 
@@ -135,6 +139,7 @@ def _users_files(project: tuple[str, ...]) -> tuple[Any, dict[str, str]]:
 
 
 def portable_path(path: str) -> str:
+    """Returns a relative path inside the working directory, and an absolute one elsewhere."""
     whole = os.path.abspath(path)
     return os.path.relpath(whole) if f"{whole}/".startswith(f"{os.getcwd()}/") else whole
 

@@ -1,4 +1,9 @@
-"""Finds the variables of the user's modules that a map's code can reach."""
+"""Finds the variables of the user's modules that a map's code can reach.
+
+Only those variables need to be checked for changes that workers must repeat. ``Reach`` starts from
+the map's functions and classes, and follows globals, closures, attributes and imports until it
+finds nothing new.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +36,10 @@ Variable = tuple[str, str]
 
 
 class Reach:
-    """An attribute of a reachable module counts as reached if any reachable code has its name."""
+    """Searches from ``roots`` when it is created, and fills ``variables`` and ``functions``.
+
+    An attribute of a reachable module counts as reached if any reachable code has its name.
+    """
 
     def __init__(self, modules: UsersModules, roots: Iterable[Any]) -> None:
         self._users = modules
@@ -88,7 +96,7 @@ class Reach:
                 self._add_variable(module, other)
 
     def _add_holder(self, module: str, definition: Any) -> None:
-        """A nested definition is sent whole, and does not need the function or class around it."""
+        """Adds the variable that holds a definition. A local one is sent whole, and needs none."""
         if "<locals>" not in definition.__qualname__:
             self._add_variable(module, definition.__qualname__.partition(".")[0])
 

@@ -1,4 +1,8 @@
-"""Lists the statements of a source text in the order in which they run, with their conditions."""
+"""Lists the statements of a source text in the order in which they run, with their conditions.
+
+``_history.py`` uses ``statements_of`` to reconstruct what the program has done. For example, ``if
+fast: use("gpu")`` gives the statement ``use("gpu")``, with the condition that ``fast`` is true.
+"""
 
 from __future__ import annotations
 
@@ -59,6 +63,7 @@ def statements_of(source: str, first_line: int = 0, line: int = 0) -> list[State
 
 
 def _whole(body: Sequence[ast.stmt], conditions: tuple[Condition, ...]) -> Iterator[Statement]:
+    """Yields the statements of a block that has run to its end."""
     for node in body:
         if isinstance(node, ast.If):
             yield from _whole(node.body, (*conditions, (node.test, True)))
@@ -75,6 +80,7 @@ def _whole(body: Sequence[ast.stmt], conditions: tuple[Condition, ...]) -> Itera
 
 
 def _before(body: Sequence[ast.stmt], line: int, is_in_loop: bool) -> Iterator[Statement]:
+    """Yields the statements of a block that may have run before execution reached ``line``."""
     if is_in_loop:
         # An earlier round may have run what follows.
         yield from _whole([one for one in body if one.lineno > line], (None,))

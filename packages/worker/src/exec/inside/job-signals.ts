@@ -1,5 +1,8 @@
 // Detects whether a signal to the whole job may have interrupted a task. Batch systems signal each process
 // of a job in turn, and a program may then exit with code 0 and a partial result.
+//
+// The task runner calls `JobSignals.signalDuring` after a task, and reschedules the task if it names a
+// signal.
 
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -14,9 +17,9 @@ export class JobSignals {
   #localSignal: JobSignal | null = null;
   #childFaults = childFaults();
 
-  /** @param askWorker - requests the worker's latest signal; the reply must be passed to `onAnswer` */
-  constructor(askWorker: () => void) {
-    this.#queryWorker = askWorker;
+  /** @param queryWorker - requests the worker's latest signal; the reply must be passed to `onAnswer` */
+  constructor(queryWorker: () => void) {
+    this.#queryWorker = queryWorker;
   }
 
   /** Records a signal received by this executor process, which the task's own listeners also see. */

@@ -51,10 +51,11 @@ export interface RunnerPort {
   notify(): void;
   /** Sends reports immediately, in one message. */
   sendReports(...reports: Report[]): void;
-  /** Like `resolve`, but also marks the execution in `cell` as ended, unless `cell` is -1. */
+  /** Like `sendReports`, but also marks the execution in `cell` as ended, unless `cell` is -1. */
   sendEnd(cell: number, ...reports: Report[]): void;
 }
 
+/** A child process that outlives its task: how to stop it, and how long that may take. */
 interface KeptProcess {
   readonly end: (mayStay: boolean) => unknown;
   readonly ms: number;
@@ -88,7 +89,10 @@ interface Execution {
 /** A task's function with its arguments. */
 type Call = () => unknown;
 
-/** One executor's queue and the task it runs. */
+/**
+ * One per executor, for its whole life. `receive` queues executions, `#drain` runs them in order, and `#call`
+ * decodes one, calls its function and encodes the result.
+ */
 export class TaskRunner {
   readonly signals = new JobSignals(() => this.#port.sendReports({ type: "asks-signal" }));
   readonly #port: RunnerPort;

@@ -1,5 +1,7 @@
-// Decodes task inputs and encodes results and errors, in JavaScript's or Python's format as needed.
-// `@acme/python` is loaded with the first Python task or value.
+// The task runner's helpers for the values that enter and leave a task. They decode inputs, encode results
+// and errors, and describe them for display. A task from a Python client (template `noTemplate`) uses
+// Python's format, and `pythonCall`, at the end, decodes its function. `@acme/python` is loaded with the
+// first Python task or value.
 
 import { pathToFileURL } from "node:url";
 import { type InspectOptions, inspect } from "node:util";

@@ -1,6 +1,7 @@
-// Inspector connections to executors, which work even during a task because V8 interrupts the thread.
-// Threads of this process are reached through the main thread, and a child process through a pipe to its
-// helper thread.
+// The profiler (sampler.ts) controls executors through V8's inspector, which works even during a task because
+// V8 interrupts the thread. An `InspectorConnection` sends commands to one executor. `ThreadInspector`
+// provides the connections to threads of this process, and `connectToChild` the one to a child process,
+// through a pipe to its helper thread.
 import type { Session } from "node:inspector";
 import type { Duplex } from "node:stream";
 import { isMainThread } from "node:worker_threads";

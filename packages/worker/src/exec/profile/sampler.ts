@@ -26,6 +26,10 @@ interface SampledExecutor {
 /** An expression for V8's own console, since a task may have replaced the global one. */
 const consoleExpression = 'process.getBuiltinModule("node:inspector").console';
 
+/**
+ * One per worker. The first call of `tree` starts sampling, and `end` stops it, at the latest `samplingMs`
+ * after the last call. The collected samples are kept, and a later `tree` starts sampling again.
+ */
 export class Sampler {
   readonly #executors: () => readonly Executor[];
   readonly #limits: ExecLimits;

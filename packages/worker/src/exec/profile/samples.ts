@@ -1,5 +1,6 @@
-// Aggregates V8's samples into Dask's call tree format. It attributes each sample to a task and hides
-// acme's own frames. Corresponds to distributed/profile.py.
+// `Samples` stores the profiler's samples of a worker's tasks, and turns them into a call tree in Dask's
+// format. It attributes each sample to a task and hides acme's own frames. A "call" here is a node of that
+// tree, not a call of a map. Corresponds to distributed/profile.py.
 
 import { fileURLToPath } from "node:url";
 import { getOrInsert, orElse } from "@acme/runtime/values";
@@ -88,6 +89,7 @@ interface Interval {
 
 type Limits = Pick<ExecLimits, "sampledMs" | "sampledCounts" | "sampledCalls" | "sampledDepth">;
 
+/** Counts samples per time interval. `add` takes one thread's profile, and `tree` sums up a time range. */
 export class Samples {
   readonly #limits: Limits;
   #root = newCall(undefined, "", "", 0);

@@ -1,5 +1,8 @@
 // The nanny's core, a state machine without I/O. It decides when to start, stop and restart the worker
 // process, and when to give up. Corresponds to Dask's Nanny and WorkerProcess.
+//
+// The entry point is `step`, which applies `NannyEvent`s to a `NannyState` and writes what to do into a
+// `NannyOutbox`. The "shell" (../nanny-server.ts) carries that out. The "child" is the worker process.
 
 import type { NannyRequest } from "@acme/protocol";
 import type { DescendantMemory } from "@acme/runtime";
