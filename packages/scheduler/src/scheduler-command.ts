@@ -1,5 +1,8 @@
 // The scheduler process of the `acme-scheduler` command. This file and its supervisor, cli.ts, are the only
 // files in this package that may use signals, the environment and process exit.
+//
+// `main` reads the flags, claims the cluster's name, starts the scheduler, writes the contact file through which
+// workers and clients find it, and waits for it to end. The supervisor restarts this process after a crash.
 
 import { addressTowards, RpcPool, type Security, type SecurityFiles } from "@acme/comm";
 import { homeFolder } from "@acme/config";
@@ -44,6 +47,7 @@ const startInfo: SupervisedStart =
   supervisedJson === undefined ? { pid: process.pid } : JSON.parse(supervisedJson);
 if (supervisedJson !== undefined) exitWithSupervisor();
 
+/** Makes this process die as soon as its channel to the supervisor closes. */
 function exitWithSupervisor(): void {
   // Child processes must not inherit the variable.
   delete process.env[supervisedVariable];
@@ -82,6 +86,7 @@ async function main(): Promise<void> {
   let locksAreHeld = false;
   process.on("exit", () => cluster.release(locksAreHeld));
   const { security, token: httpToken } = cluster.directory;
+  // True if this scheduler follows an earlier one of the same cluster, whose peers may reconnect.
   const succeeds = startInfo.former !== undefined || cluster.claim.isInherited;
   const core = { succeeds };
   const scheduler = await hostScheduler({ ...options, core, security, httpToken });
@@ -162,6 +167,7 @@ async function notifySupervisor(
   });
 }
 
+/** Writes the contact files and, unless the cluster is temporary, prints how to connect. */
 function publishContact(scheduler: SchedulerServer, cluster: ClaimedCluster, flags: Flags): void {
   const { schedulerFile } = flags;
   const { id, address, addresses, httpPort, httpHost } = scheduler;

@@ -1,4 +1,7 @@
 // Converts the cells of a table column to typed values, and warns whenever their type is ambiguous.
+//
+// The entry point is `readColumn`. It uses the type that the user or the file states (`readAs`), or else infers one
+// (`readInferred`). The second half of the file produces the warnings.
 import {
   convertText,
   findSameNumber,

@@ -1,5 +1,9 @@
 // Recognizes numbers as spreadsheets write them in different countries, with decimal commas, thousands
 // separators and typographic minus signs.
+//
+// `withoutGrouping` removes spaces and apostrophes between digits. `toDecimalPoint` is for columns with decimal
+// commas, and `withoutCommaGroups` for those in which commas separate thousands. `looksLikeNumber` accepts more
+// spellings, but converts nothing.
 
 const groupedDigits = /^[+-]?[1-9]\d{0,2}(?:[ \u00a0\u202f\u2009'’]\d{3})+(?:[.,]\d+)?$/;
 

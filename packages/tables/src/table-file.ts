@@ -1,5 +1,6 @@
-// Reads the cells of a table from a text file or a workbook, with the line of each row.
-// What the cells mean is decided in read-table.ts.
+// Reads the cells of a table from a text file or a workbook, with the line of each row. `openTableFile` detects the
+// format and passes workbooks on to workbook.ts. The rest of this file parses CSV and TSV. What the cells mean is
+// decided in read-table.ts.
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { decodeText, type ValueType } from "@acme/config";

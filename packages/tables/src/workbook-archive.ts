@@ -80,6 +80,7 @@ function streamXml(bytes: Uint8Array, visitor: XmlVisitor): void {
   parser.on("text", (text) => visitor.text?.(decodeEntities(text)));
   parser.on("cdata", (text) => visitor.text?.(text));
   // `decodeText` cannot decode in chunks, and a whole sheet may be too long for a string.
+  // A first byte of 255 or 254 starts a UTF-16 byte order mark.
   const encoding = { 255: "utf-16le", 254: "utf-16be" }[bytes[0] ?? 0] ?? "utf-8";
   const decoder = new TextDecoder(encoding);
   for (let at = 0; at < bytes.length; at += tableLimits.xmlChunkBytes) {

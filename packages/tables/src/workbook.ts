@@ -1,7 +1,8 @@
-// Reads the cells of one sheet of an .xlsx workbook (ECMA-376). Only non-empty cells are kept, so a stray
-// cell far from the data costs little. sheet-table.ts converts the cells to a table.
+// `readSheet` reads the cells of one sheet of an .xlsx workbook (ECMA-376), which is a ZIP archive of XML "parts".
+// Only non-empty cells are kept, so a stray cell far from the data costs little. sheet-table.ts converts the
+// cells to a table.
 //
-// The libraries for workbooks give wrong values. xlsx and read-excel-file garble characters above U+FFFF, and
+// No workbook library is used, as they give wrong values. xlsx and read-excel-file garble characters above U+FFFF, and
 // read a formula without a stored value as an empty cell. read-excel-file and exceljs read the duration 36:30
 // as a day in 1899, and exceljs reads the ISO date 2024-02-01T09:30:00 as the number 2024.
 import { posix } from "node:path";
@@ -275,11 +276,13 @@ function readCells(book: Workbook, part: string): Sheet {
  * @param formulaIndexes - indexes into `cells`
  */
 function markPlaceholders(cells: SheetCell[], formulaIndexes: readonly number[]): void {
+  // How a stored 0 reads as a number, a time or a date.
   const zeros = ["0", "00:00:00", "1904-01-01", ""];
   if (!formulaIndexes.every((at) => zeros.includes((cells[at] as SheetCell).text))) return;
   for (const at of formulaIndexes) cells[at] = { ...(cells[at] as SheetCell), kind: "uncomputed" };
 }
 
+/** Interprets a cell by its type: `b` boolean, `e` error, `d` ISO date, `s` index of a shared text, `n` number. */
 function decodeCell(
   { attributes, hasFormula, hasValue }: StoredCell,
   text: string,

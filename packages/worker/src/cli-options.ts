@@ -1,5 +1,8 @@
 // Converts the flags of `acme-worker` to options for its workers and nannies. Corresponds to Dask's
 // distributed/cli/dask_worker.py.
+//
+// The entry point is `buildWorkerOptions`. Its helpers follow: listen addresses, worker and thread counts, memory,
+// ports and GPUs.
 import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { interfaceAddress, isLoopback, isWildcard, urlHost } from "@acme/comm";

@@ -29,6 +29,7 @@ class NoPythonError extends AcmeError {
   }
 }
 
+/** A Python interpreter to try. */
 interface Candidate {
   readonly executable: string;
   /** The versions to verify, because a worker's path may be a different Python on this machine. */
@@ -36,12 +37,14 @@ interface Candidate {
 }
 
 const fallbackPython = "python3";
+/** Python source that a worker evaluates. It returns three lines: the executable, and the Dask and Python versions. */
 const versionProbe =
   "lambda: '\\n'.join([__import__('sys').executable, __import__('dask').__version__, " +
   "'%d.%d' % __import__('sys').version_info[:2]]).encode()";
 
+/** Owns the Python process. It starts on the first `ask`, and again on the next one if it has exited. */
 export class SchedulerFunctions implements PythonFunctions {
-  readonly #parts: PythonSideServices;
+  readonly #services: PythonSideServices;
   readonly #python: string | null | undefined;
   readonly #files: () => readonly string[];
   #process: Promise<FunctionProcess> | undefined;
@@ -57,7 +60,7 @@ export class SchedulerFunctions implements PythonFunctions {
     python: string | null | undefined,
     files: () => readonly string[],
   ) {
-    this.#parts = parts;
+    this.#services = parts;
     this.#python = python;
     this.#files = files;
   }
@@ -113,7 +116,7 @@ export class SchedulerFunctions implements PythonFunctions {
 
   /** Waits for the first Python worker, since a client may connect before its workers do. */
   async #waitForWorker(): Promise<boolean> {
-    const { pythonWorkers } = this.#parts;
+    const { pythonWorkers } = this.#services;
     if (pythonWorkers().length > 0) return false;
     const deadline = performance.now() + materializeLimits.pythonWaitMs;
     while (!this.#isClosed && pythonWorkers().length === 0 && performance.now() < deadline) {
@@ -122,13 +125,14 @@ export class SchedulerFunctions implements PythonFunctions {
     return pythonWorkers().length > 0;
   }
 
+  /** Tries the candidates in order, and appends the reason for each failure to `problems`. */
   async #startFirstUsable(
     candidates: readonly Candidate[],
     problems: string[],
   ): Promise<FunctionProcess | undefined> {
     for (const candidate of candidates) {
       const functionProcess = new FunctionProcess({
-        ...this.#parts.about(),
+        ...this.#services.about(),
         executable: candidate.executable,
         onHandlers: (ops) => ops.forEach(this.#onHandler),
       });
@@ -149,9 +153,9 @@ export class SchedulerFunctions implements PythonFunctions {
 
   async #candidates(): Promise<readonly Candidate[]> {
     if (this.#python != null) return [{ executable: this.#python }];
-    const { host } = new URL(this.#parts.about().address.replace(/^\w+:/, "http:"));
+    const { host } = new URL(this.#services.about().address.replace(/^\w+:/, "http:"));
     const sameHostScore = (address: string) => Number(address.includes(`//${host.split(":")[0]}:`));
-    const workers = [...this.#parts.pythonWorkers()].sort(
+    const workers = [...this.#services.pythonWorkers()].sort(
       (a, b) => sameHostScore(b) - sameHostScore(a),
     );
     const probes = workers
@@ -169,7 +173,7 @@ export class SchedulerFunctions implements PythonFunctions {
     const request = { op: "run", function: call, wait: true };
     try {
       const timeoutMs = materializeLimits.probeTimeoutMs;
-      const reply = await this.#parts.pool.call(worker, request, { timeoutMs });
+      const reply = await this.#services.pool.call(worker, request, { timeoutMs });
       const output = new TextDecoder().decode(readRunResult(reply)).split("\n");
       const [executable = "", dask = "", python = ""] = output;
       if (!isAbsolute(executable)) return null;

@@ -1,5 +1,8 @@
-// Builds the dashboard responses that need requests to workers, or that are computed over several turns of
-// the event loop. Their content comes from core/view.ts.
+// Builds the dashboard's detail views: `taskPage`, `workerPage`, `graphPage` and `profilePage`, whose routes are in
+// http-pages.ts. Most of them query workers, or are computed over several turns of the event loop.
+// `collectReportData` gathers the same details for a performance report.
+//
+// Also defines what all routes share: `Page`, `QueryError` and `parseNumberParams`.
 import { AcmeError, type WireValue, workerAddress } from "@acme/protocol";
 import type {
   GraphView,
@@ -16,6 +19,7 @@ import { mergeProfiles, profileNode } from "./profile-tree.js";
 import { buildRecording } from "./report.js";
 import type { ShellContext } from "./shell-context.js";
 
+/** One HTTP route. */
 export interface Page {
   readonly contentType: string;
   /** True for a read-only page that other sites may embed in a frame, with the token in its URL. */
@@ -56,6 +60,7 @@ export function taskPage(state: SchedulerState, query: URLSearchParams): TaskDet
   return view.taskDetails(state, key);
 }
 
+/** Returns the key of the task behind a bar of the timeline, given by its index or by its lane and time. */
 function barKey(state: SchedulerState, query: URLSearchParams) {
   const {
     epoch,

@@ -1,5 +1,6 @@
-// Writes a cluster dump to a file on the scheduler's machine, for Dask's dump_cluster_state_to_url. Only
-// paths and file URLs are supported, because other storage needs Python libraries.
+// Dumps the state of the scheduler and its workers, for debugging. `clusterState` collects it, and `writeDump`
+// writes it to a file on the scheduler's machine, for Dask's dump_cluster_state_to_url. Only paths and file URLs
+// are supported, because other storage needs Python libraries.
 import { writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";

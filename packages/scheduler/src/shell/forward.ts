@@ -1,5 +1,8 @@
 // Forwards requests unchanged to workers or their nannies (`broadcast` and `proxy`). A broadcast of a
 // Python-only op skips acme workers, unless the caller names them.
+//
+// `selectRecipients` chooses the workers, `broadcast` sends a request to all of them, and `forward` sends it to one
+// address. A worker's `acme` field is 0 if it is one of Dask's Python workers.
 import { RpcError, type RpcPool } from "@acme/comm";
 import {
   AcmeError,

@@ -1,5 +1,7 @@
-// Moves values between clients and workers through the scheduler (`gather` and `scatter`), without decoding
-// them. Missing replicas are reported, so that the scheduler can update its state.
+// Moves values between clients and workers through the scheduler, without decoding them.
+//
+// `gather` fetches values from the workers that hold them, and reports missing replicas so that the scheduler can
+// update its state. `ScatterBuffer`, at the end, serves the other direction.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RpcPool } from "@acme/comm";
@@ -54,6 +56,7 @@ interface Batch {
 
 type FetchOutcome = "answered" | "busy" | "failed";
 
+/** One `gather`. It works in rounds: assign the pending keys to holders, fetch them, and retry those still missing. */
 class GatherOperation {
   readonly #options: GatherOptions;
   readonly #limits: GatherLimits;
@@ -190,6 +193,7 @@ async function forEachConcurrently<T>(
   await Promise.all(runners);
 }
 
+/** Holds the values of a client's `scatter` while the scheduler's state machine chooses workers for them. */
 export class ScatterBuffer {
   readonly #values = new Map<RequestId, Map<TaskKey, Serialized | Pickled>>();
   readonly #pool: RpcPool;
@@ -209,6 +213,7 @@ export class ScatterBuffer {
     this.#values.delete(requestId);
   }
 
+  /** Sends held values to the chosen worker, and posts the outcome as a `transferred` event. */
   async execute({ transferId, worker, keys, requestId }: Transfer): Promise<void> {
     const values = this.#values.get(requestId);
     const ok = values !== undefined && (await this.#send(worker, keys, values));

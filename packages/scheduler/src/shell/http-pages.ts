@@ -15,6 +15,7 @@ import { shellLimits } from "./limits.js";
 import { dashboardFile, encodeTimeline } from "./report.js";
 import type { ShellContext } from "./shell-context.js";
 
+/** Returns all routes by path. */
 export function httpPages(shell: ShellContext): ReadonlyMap<string, Page> {
   const { state } = shell;
   const style = staticPage("dashboard.css", "text/css");
@@ -97,6 +98,7 @@ function cachedJsonPage(make: (query: URLSearchParams) => object | Promise<objec
       cache.set(queryText, content);
       const scheduleEviction = () => {
         const { statusAgeMs, statusAgeMaxMs, answerShare } = shellLimits;
+        // The longer a page took to build, the longer it is cached, so that polling cannot keep the scheduler busy.
         const ageMs = Math.max(statusAgeMs, (performance.now() - startedMs) / answerShare);
         setTimeout(() => cache.delete(queryText), Math.min(ageMs, statusAgeMaxMs)).unref();
       };

@@ -45,7 +45,7 @@ export const shellLimits = Object.freeze({
   profileRenewMs: 5_000,
   /** Lines of a worker's log on its page. */
   pageLogLines: 200,
-  /** Share of all samples below which a call is not shown. */
+  /** Share of all samples below which a stack frame is omitted from a profile. */
   profileShare: 0.002,
   /** Depth of a tree of profile samples. */
   profileDepth: 500,

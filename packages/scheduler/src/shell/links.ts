@@ -1,5 +1,7 @@
 // Manages the streams ("links") of registered workers and clients. Converts incoming batches to events for
 // the scheduler's state machine (the "core"), and sends the messages that the core produces.
+//
+// `Links` does this. `unreachableReason`, at the end, probes a worker that has stopped responding.
 
 import { connect } from "node:net";
 import { type Connection, type OnLog, parseAddress, Stream } from "@acme/comm";
@@ -52,6 +54,7 @@ interface OpenLink {
   backlogged: boolean;
 }
 
+/** All open links. A peer that registers gets a number from `next`, and its stream from `open` once it is accepted. */
 export class Links {
   readonly #openLinks = new Map<Link, OpenLink>();
   /** The latest link of each worker. */
@@ -168,6 +171,7 @@ export class Links {
     }
   }
 
+  /** Parses a batch. A columnar message, which packs many messages of one op, is expanded into them. */
   #read<M>(reader: MessageReader<M>, batch: WireMap[], link: Link, columns?: Columns<M>): M[] {
     const messages: M[] = [];
     for (const map of batch) {

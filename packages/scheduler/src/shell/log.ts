@@ -11,6 +11,7 @@ const require = createRequire(import.meta.url);
 export const makeLogger = (level: LogLevel, onLog?: (record: LogRecord) => void): Logger =>
   processLogger("scheduler", level, () => (require("pino") as typeof import("pino")).pino, onLog);
 
+/** Writes a log entry that the scheduler's state machine (the "core") has produced. */
 export function logCore(logger: Logger, { level, text, ...fields }: LogEntry): void {
   logger[level](fields, text);
 }

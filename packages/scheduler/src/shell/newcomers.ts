@@ -1,5 +1,6 @@
-// Makes sure that processes which start late miss nothing: the Python helper gets previously uploaded
-// files, and starting nannies get new plugins.
+// Keeps what processes that start late would otherwise miss. `Uploads` stores clients' files for the Python helper,
+// the process that turns Dask graphs into tasks. `StartingNannies` makes sure that a plugin reaches the nannies
+// that are starting while it is registered.
 
 import type { RpcContext, RpcReply } from "@acme/comm";
 import type { UploadedFile } from "@acme/protocol";

@@ -1,6 +1,9 @@
 // Handlers for administrative requests, such as logs, profiles, plugins and dumps. They read the
 // scheduler's state, query workers, or pass changes to the state machine in ../core. Requests that need
 // Python inside the scheduler are rejected with an explanation.
+//
+// `operationHandlers` is the table of ops, which requests.ts merges into its own. In it, `r` is the request and `c`
+// its RPC context.
 
 import type { RpcContext, RpcReply } from "@acme/comm";
 import { taskKey, type WireValue } from "@acme/protocol";
@@ -224,6 +227,7 @@ function averages(results: readonly WireValue[]): Map<string, number> {
   );
 }
 
+/** Subscribes a Dask progress bar to periodic updates (see watchers.ts), and rejects any other feed. */
 function feed(
   shell: ShellContext,
   { setup, interval }: Request<"feed">,

@@ -1,5 +1,7 @@
 // Encodes errors for replies. Python clients get a pickled exception, whose class comes from the error's
 // `raises` field or code. acme clients get a plain error with code and stack.
+//
+// The entry point is `errorEncoder`. The two error classes above it are for request handlers to throw.
 import type { Connection, RpcReply } from "@acme/comm";
 import {
   AcmeError,

@@ -1,5 +1,6 @@
-// Sends requests (graphs to materialize and shuffles to plan) to the Python process that the scheduler's
-// state machine has chosen, and posts the outcomes back to the state machine as events.
+// Some work needs Python: turning a Dask graph into tasks ("materializing" it), and planning a shuffle. The
+// scheduler's state machine chooses a Python worker or the scheduler's own helper process for it. `PythonRequests`
+// sends the request there, and posts the outcome back to the state machine as an event.
 import { isAcmeError, type WorkerAddress } from "@acme/protocol";
 import type { PythonRequestOrder, SchedulerEvent } from "../core/index.js";
 import type { PythonSide } from "./python-side.js";
@@ -30,6 +31,7 @@ export class PythonRequests {
     this.#controllers.delete(pythonRequestId);
   }
 
+  /** Posts the helper's Dask version, or the reason why the helper could not report it. */
   async queryHelperVersion(): Promise<void> {
     const answer = { type: "helper-answered" as const, dask: null, problem: null };
     try {

@@ -1,5 +1,9 @@
 // Interfaces through which the scheduler handles pickles and calls Python. The implementations are
 // injected. Without them, the scheduler serves acme peers, and rejects requests that need Python.
+//
+// `PythonSide` is the main one: it has Python turn Dask graphs into tasks ("materialize" them), on a worker or in a
+// helper process next to the scheduler. `PythonFunctions` runs clients' functions, and `PythonPickles` needs no
+// Python process at all.
 
 import type { RpcPool, RpcReply } from "@acme/comm";
 import type {
@@ -16,6 +20,7 @@ import type { UpdateGraph } from "../core/events.js";
 import type { MaterializeFailure, PlanShuffle, PythonSettings } from "../core/index.js";
 import type { Uploads } from "./newcomers.js";
 
+/** Reads and writes the few pickles that the scheduler itself must understand. */
 export interface PythonPickles {
   /** The pickle of a builtin exception with one argument. */
   exception(name: string, message: string): Uint8Array;
@@ -81,6 +86,7 @@ export interface PythonSide {
     order: MaterializeOrder,
     signal: AbortSignal,
   ): Promise<(MaterializedGraph | MaterializeFailure)[]>;
+  /** Has the worker `at` plan a shuffle. */
   layOut(
     plan: PlanShuffle,
     at: WorkerAddress,

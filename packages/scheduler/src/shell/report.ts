@@ -1,5 +1,8 @@
 // Builds a performance report: the dashboard and its data in one HTML file that needs neither a scheduler
 // nor a network. User-supplied text is escaped.
+//
+// `buildRecording` collects the data, and `renderReport` turns it into HTML. The live dashboard also uses
+// `encodeTimeline` and `dashboardFile`.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";

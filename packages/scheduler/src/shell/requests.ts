@@ -1,6 +1,9 @@
 // The scheduler's RPC handlers, one per op. Reads are answered by core/view.ts, changes are posted as
 // events to the scheduler's state machine (the "core"), and data transfers are forwarded to workers. No
 // handler modifies the state directly.
+//
+// `requestHandlers` is the table of ops, in which `r` is the request and `c` its RPC context. Longer handlers
+// follow it, and administrative ones are in operation-requests.ts.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RpcContext, RpcHandler, RpcReply } from "@acme/comm";
 import {
@@ -331,6 +334,7 @@ function registerClient(
   return null;
 }
 
+/** Returns a request id. When the core accepts that request, the connection becomes the peer's stream. */
 function openAfterReply(
   shell: ShellContext,
   link: number,

@@ -1,6 +1,9 @@
 // Runs a scheduler in its own thread, so that a busy program cannot stall it and its heap can exceed Node's
 // default. A crashed thread is restarted. Every user-facing scheduler starts here, so this is also where
 // Dask's configuration is applied.
+//
+// The entry point is `hostScheduler`. It uses `startThread` for each thread, and `RestartingScheduler` to replace
+// one that has died.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";

@@ -1,6 +1,9 @@
 // A running scheduler: the listeners, streams and request handlers around its state machine (the "core").
 // This file must not use signals, exit the process or read the environment, because it may run in a thread
 // of the user's program.
+//
+// The options and the public interface come first, then the entry point `startScheduler`, and then
+// `RunningScheduler`, which implements it.
 import { randomBytes, randomUUID } from "node:crypto";
 import {
   type CommLogEntry,
@@ -151,6 +154,11 @@ export async function startScheduler(
 
 const anyLocalPort = "tcp://127.0.0.1:0";
 
+/**
+ * Connects the core to the network. Incoming messages are posted to `#loop` as events, `#step` runs the core on
+ * them, and `#applyOutbox` performs the I/O that the core asks for. It serves from `start` until `#shutDown`, and
+ * cannot be started again.
+ */
 class RunningScheduler implements SchedulerServer {
   readonly id = `Scheduler-${randomUUID()}`;
   readonly httpToken: string;

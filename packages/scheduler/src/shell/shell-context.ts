@@ -92,7 +92,7 @@ export async function askCore(
   return (await answer) as RpcReply;
 }
 
-/** Cancels a request if its caller disconnects. `onIdle` is called on cancellation or on the reply. */
+/** Cancels a request if its caller disconnects. `onDone` is called on cancellation or on the reply. */
 export function cancelOnDisconnect(
   shell: ShellContext,
   requestId: number,

@@ -1,6 +1,8 @@
-// Pushes progress and worker status updates to subscribed connections. Dask's progress bars subscribe by
-// sending Python functions to run periodically on the scheduler (`feed`). The scheduler recognizes these
-// functions instead of running them, and computes the same results itself.
+// Pushes updates to subscribed connections: `Feeds` sends progress, and `WorkerWatch` sends the arrivals and
+// departures of workers.
+//
+// Dask's progress bars subscribe by sending Python functions to run periodically on the scheduler (`feed`). The
+// scheduler recognizes these functions instead of running them, and computes the same results itself.
 import type { Connection, RpcReply } from "@acme/comm";
 import { type Outbox, type SchedulerEvent, type SchedulerState, view } from "../core/index.js";
 import { shellLimits } from "./limits.js";
@@ -40,6 +42,7 @@ export class Feeds {
 
 type WorkerChange = ["add", { workers: Map<string, unknown> }] | ["remove", string];
 
+/** Serves `subscribe_worker_status`. A subscriber gets all current workers, and then changes until it disconnects. */
 export class WorkerWatch {
   readonly #state: SchedulerState;
   readonly #addressInfo: () => view.SchedulerAddress;

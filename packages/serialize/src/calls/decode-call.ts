@@ -33,6 +33,7 @@ export interface DecodedCall {
   readonly args: readonly unknown[];
 }
 
+/** A template's parsed header (written by `joinParts` in encode-call.ts), and what has been loaded for it so far. */
 interface Layout {
   readonly hash: string;
   /** The cache key. It covers the registered classes, so that a change to them reloads the function. */
@@ -47,9 +48,12 @@ interface Layout {
   fn: LoadedFunction | undefined;
   /** The frames of the template's `setUp` function, until it has returned. */
   setUp: readonly Uint8Array[] | undefined;
-  /** Identifies the program's set-up; empty if a map has none, and undefined for other calls. */
+  /**
+   * Identifies the steps that repeat the sending program's set-up here (see ../set-up), which are separate from
+   * `setUp`. Empty if a map has no such steps, and undefined if the call is not part of a map.
+   */
   readonly stepsKey: string | undefined;
-  /** Whether that set-up has yet to run. */
+  /** Whether those steps have yet to run. */
   needsSteps: boolean;
 }
 
@@ -121,6 +125,7 @@ function readLayout(frames: readonly Uint8Array[]): Layout {
     // Checked once per template. A rejected template is not cached, so it is checked again next time.
     checkVersions(versions);
     if (Array.isArray(loaders) && loaders.includes("tsx")) recordTsxSender();
+    // Only the templates of maps have a `setUp` function.
     const isMap = Array.isArray(setUp) && setUp.length > 0;
     const argumentsStart = 1 + parts[1];
     const argumentFrames = frames.slice(argumentsStart);

@@ -1,6 +1,9 @@
 // Encodes calls and values for other processes. The function and shared arguments of a map form one
 // template. Per-task arguments and results are encoded as values: plain data directly, and everything else
 // by walking the object graph.
+//
+// Use `encodeTemplate` with `item` placeholders for the shared part, and `encodeItems` for the per-task arguments.
+// `encodeValues`, `encodeValue` and the synchronous `encodePrimitive` encode any other value.
 import { pathToFileURL } from "node:url";
 import type { Description } from "../functions/description.js";
 import { type PackedFunction, packFunction } from "../functions/pack-function.js";
@@ -115,6 +118,7 @@ interface HeaderParts {
   readonly stepsKey?: string;
 }
 
+/** Assembles a template's frames: a header, which decode-call.ts reads by position, the function and the arguments. */
 function joinParts(
   packed: PackedFunction,
   shared: SharedPart,

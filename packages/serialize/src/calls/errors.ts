@@ -13,7 +13,7 @@ import { type EncodedValue, encodePlain, GraphEncoder } from "../values/encode.j
 import { errorBaseName } from "../values/object-kinds.js";
 import { PlainCheck } from "../values/plain.js";
 
-/** The hidden fields in which acme's errors spell options for other readers. */
+/** The hidden fields that hold an acme error's message with option names for the shell, sbatch or Python. */
 const frontendMessageFields = ["shellMessage", "sbatchMessage", "pythonMessage"];
 
 /** A serialized error. Everything except the property values is plain data. */

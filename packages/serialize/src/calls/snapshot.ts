@@ -1,5 +1,6 @@
-// Captures values now for serialization later, by copying data and recording the variables that functions
-// capture. Values that cannot be copied are left for the encoder to reject or send by name.
+// A program may change a value after submitting it, but before it is serialized. `Snapshot` prevents that from
+// affecting the task: it copies the data at once, and records the variables that functions capture. Values that
+// cannot be copied are left for the encoder to reject or send by name.
 
 import { types } from "node:util";
 import { isReference, orElse } from "@acme/runtime/values";
@@ -158,6 +159,9 @@ export class Snapshot {
     }
   }
 
+  /**
+   * Returns a shallow copy whose contents `#pendingFills` completes, or the value itself if it is not to be copied.
+   */
   #startCopy(value: object): object {
     if (types.isProxy(value) || this.#isKeptByReference(value)) return value;
     const prototype: unknown = Object.getPrototypeOf(value);
@@ -200,6 +204,7 @@ export class Snapshot {
     return copy;
   }
 
+  /** Like `#startCopy`, for everything except plain objects and arrays. */
   #copyExotic(value: object, prototype: object | null): object {
     if (handleKey in value || builtinReference(value) !== undefined) return value;
     const custom = customEncoding(value);

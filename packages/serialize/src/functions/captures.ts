@@ -1,6 +1,9 @@
 // Decides how to send each free variable of a function: as an import, as its current value, or not at all
 // (for standard globals). Any other variable causes an error. A variable that functions assign is sent in a
 // small holder object, so that the functions still share it in the receiving process.
+//
+// The entry point is `resolveCaptures`. The second half of the file identifies shared variables (`sharedHolder`),
+// and finds the names that a script assigns (`assignedAnywhere`, `assignedByFunctions`).
 import { getOrInsert } from "@acme/runtime/values";
 import { globalNames, moduleNames } from "../inspect/builtins.js";
 import { type FunctionScope, valueIn } from "../inspect/inspector.js";
@@ -123,6 +126,7 @@ function isInteractive(url: string): boolean {
   return /^(REPL\d*|\[eval\d*\]|\[stdin\]|evalmachine)/.test(url);
 }
 
+/** Handles a name that none of the function's scopes holds. Throws unless the receiver can do without its value. */
 function resolveUnscoped(name: string, query: CaptureQuery): void {
   if (globalNames.has(name)) return;
   if (moduleNames.has(name) && !query.located.script.isModule) {
@@ -268,6 +272,7 @@ function sharedVariable(
   };
 }
 
+/** The object (`held`) that carries one shared variable, and the offsets of the functions that use it. */
 interface Holder {
   readonly variable: SharedVariable;
   readonly users: Set<number>;

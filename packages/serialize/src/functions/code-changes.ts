@@ -1,5 +1,8 @@
-// Compares packed functions by source, imported modules and captured values. The position in the file is
-// ignored, because adding a line above a function does not change it.
+// Tells whether a function has changed between two runs of a program (`codeHash`), and describes how
+// (`codeChanges`). `moduleFilesOf` lists the files that it needs. All of them read the output of `packFunction`.
+//
+// Functions are compared by source, imported modules and captured values. The position in the file is ignored,
+// because adding a line above a function does not change it.
 import { fileURLToPath } from "node:url";
 import { filePath } from "../modules/specifiers.js";
 import {
@@ -69,6 +72,7 @@ function withoutLocation(node: unknown): unknown {
   return node.with(2, { ...record, ...blankLocation });
 }
 
+/** A node of the encoded graph: `[mark, tag, ...fields]`. values/document.ts lists the fields of each tag. */
 type Node = readonly unknown[];
 
 /** One of the two unpacked versions being compared. */

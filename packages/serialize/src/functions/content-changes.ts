@@ -1,5 +1,6 @@
-// Finds where a function mutates captured arrays, Maps, Sets and objects. The analysis is purely syntactic,
-// so the caller must check the values' actual types.
+// A function on a worker has only copies of what it captures, so `results.push(x)` never reaches the user's
+// program. To warn about that, `ContentChanges` finds where a function mutates captured arrays, Maps, Sets and
+// objects. The analysis is purely syntactic, so the caller must check the values' actual types.
 import type { AnyNode } from "../inspect/syntax.js";
 
 /** One mutation through a free variable, such as `out[i] = x` or `state.list.push(x)`. */
@@ -31,6 +32,7 @@ export class ContentChanges {
   readonly #readBack = new Set<string>();
   /** Variables that are accumulated into or sorted, possibly for later use in the same function. */
   readonly #accumulatedOrSorted = new Set<string>();
+  /** The member expressions that are part of a mutation, and so do not count as reads. */
   readonly #targets = new Set<AnyNode>();
 
   /**

@@ -1,5 +1,8 @@
 // Decides how to serialize a function: as a built-in name, as a module export, or as source with captured
 // values. Descriptions of frequently sent functions are reused.
+//
+// The entry point is `describeFunction`. It first tries the cases that need no inspection, then the cache
+// (description.ts), and only then examines the function through V8.
 
 import { types } from "node:util";
 import { orElse } from "@acme/runtime/values";
@@ -25,11 +28,11 @@ import { sourceCode } from "./source-code.js";
 /** Replaces a function's captured values in its description, for example with snapshot copies. */
 type CaptureMapper = (values: readonly unknown[]) => readonly unknown[];
 
-const givenDescriptions = new WeakMap<object, Description>();
+const presetDescriptions = new WeakMap<object, Description>();
 
-/** Makes a function stand for source that has no function in this process. */
+/** Presets the description of `target`, a placeholder for source code that is not a function in this process. */
 export function describeAs(target: object, description: Description): void {
-  givenDescriptions.set(target, description);
+  presetDescriptions.set(target, description);
 }
 
 /** Describes a function or class reached by `path`. */
@@ -45,8 +48,8 @@ export function describeFunction(
       path,
     });
   }
-  const given = givenDescriptions.get(target);
-  if (given !== undefined) return mapCaptures(given, mapValues);
+  const preset = presetDescriptions.get(target);
+  if (preset !== undefined) return mapCaptures(preset, mapValues);
   const name = functionName(target);
   const imported = importedName(target);
   if (imported !== undefined) {

@@ -1,8 +1,10 @@
 // Finds a function's free variables and its other uses of the surrounding code, such as `this`, `super` and
-// `import.meta`. The analysis uses only syntax and JavaScript's scoping rules.
+// `import.meta`. These must be sent along with its source, or else prevent sending it. The analysis uses only
+// syntax and JavaScript's scoping rules. Call `freeVariables`, and read the fields of the result.
 //
-// eslint-scope does not hoist functions out of blocks, as sloppy code does: it takes `g` for a free variable in
-// `if (a) { function g() {} } return g();`. Loading it would also add 10 ms to the start of every map.
+// eslint-scope is not used, because it does not hoist functions out of blocks, as sloppy code does: it takes `g`
+// for a free variable in `if (a) { function g() {} } return g();`. Loading it would also add 10 ms to the start of
+// every map.
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import {
   type AnyNode,
@@ -81,6 +83,7 @@ interface Context {
   readonly rootThis: boolean;
   readonly inClass: boolean;
   readonly inWith: boolean;
+  /** Whether this code runs while the root class is being defined, as its static initializers do. */
   readonly eager: boolean;
   readonly strict: boolean;
 }
@@ -114,7 +117,9 @@ export class FreeVariables {
   usesSuper = false;
   usesEval = false;
   readonly #root: AnyNode;
+  /** Free names that must exist, because they are used outside `typeof` and `with`. */
   readonly #plainUses = new Set<string>();
+  /** Free names that are used other than as `name.property`. */
   readonly #wholeUses = new Set<string>();
   readonly #members = new Map<string, Set<string>>();
   readonly #shorthands = new Set<AnyNode>();
@@ -153,6 +158,7 @@ export class FreeVariables {
     for (const node of nodes) this.walk(node, context);
   }
 
+  /** Returns false if the node needs no special handling, as do `#walkExpression` and `#walkStatement`. */
   #walkLeaf(node: AnyNode, context: Context): boolean {
     switch (node.type) {
       case "Identifier":

@@ -1,5 +1,8 @@
 // Records the user's choices of how to serialize functions, without modifying the functions. describe.ts
 // applies these choices.
+//
+// Users call `task`, `registerByValue`, `importFunction` and `perWorker`. acme's own packages call `exportsOf` and
+// `withFirstArgument`. The remaining exports look up what these have recorded.
 import { pathToFileURL } from "node:url";
 import { expectKind, wrongArgument } from "@acme/protocol";
 import { importUrl } from "../modules/native-import.js";

@@ -37,6 +37,7 @@ export function withoutModules(
   const document = unpackDocument(frames[0]);
   if (document.plain) return { hash: codeHash(frames), modules: [] };
   const modules = new Map<string, string>();
+  // Returns false for a module that is left out, and records that module in `modules`.
   const stays = ([url, sha256]: readonly [string, string | null]) => {
     const path = filePath(url);
     return !(path !== undefined && sha256 !== null && isLeftOut(path) && modules.set(path, sha256));
@@ -83,24 +84,24 @@ const outlineSource = ({ before, text, after }: SourceRecord) =>
 export function entryParts(frames: Frames): CodePart[] {
   const document = unpackDocument(frames[0]);
   if (document.plain) return [];
-  const taking = (specifier: string, path: readonly string[]): CodePart => {
+  const importPart = (specifier: string, path: readonly string[]): CodePart => {
     const module = moduleNameOf(specifier);
     return { code: "", names: [module, ...path], listed: path.length === 0 ? [module] : [] };
   };
   return document.functions.flatMap((at) => {
     const [, kind, fields] = document.table[at] as Node;
     const record = fields as ReferenceRecord & SourceRecord;
-    if (kind === tag.moduleRef) return [taking(record.url, record.path)];
+    if (kind === tag.moduleRef) return [importPart(record.url, record.path)];
     if (kind !== tag.source) return [];
     const namespaces = record.imports.filter(({ path }) => path.length === 0);
     const named = record.imports.filter(({ path }) => path.length > 0);
-    // As imports of the text, the namespaces count only by what it takes from them.
+    // Prepend the namespace imports to the source, so that the outline lists only the exports that it uses.
     const before = namespaces
       .map(({ local, specifier }) => `import * as ${local} from ${JSON.stringify(specifier)};`)
       .join("");
     const parts = outlineSource({ ...record, before: before + record.before });
     return [
-      ...named.map(({ specifier, path }) => taking(specifier, path)),
+      ...named.map(({ specifier, path }) => importPart(specifier, path)),
       ...(parts ?? [{ code: "", listed: ["*"] }]),
     ];
   });

@@ -1,6 +1,9 @@
 // Warns about functions that can be serialized but may behave differently on a worker: they mutate captured
 // variables, read user-defined globals, or use module state that has changed since loading. Changes are
 // detected against literal initialisers such as `let rate = 1`; computed values are assumed unchanged.
+//
+// `sourceWarnings` checks a function that is sent by value. `moduleWarnings` is the check of module state, which
+// also applies to functions sent by reference.
 
 import { readFileSync } from "node:fs";
 import { isPlainObject, orElse } from "@acme/runtime/values";
@@ -143,6 +146,7 @@ interface VariableUse {
 
 type FunctionOrClassNode = Parameters<typeof freeVariables>[0];
 
+/** Collects the variables of imported modules that a function and its callees use. Call `visit`, then `changed`. */
 class ChangeSearch {
   readonly #uses = new Map<string, VariableUse>();
   readonly #written = new Set<string>();

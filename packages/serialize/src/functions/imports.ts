@@ -1,6 +1,10 @@
-// Works out how another process can import a function's dependencies, and the function itself if it is
-// exported. Exports are matched by identity if the module can be loaded, and otherwise by source position.
-// Supports import statements, require calls with compiler wrappers, and vite's module calls.
+// Works out how another process can import what a function needs. The file has two halves.
+//
+// `importRecord` recognizes a variable that holds an import. It supports import statements, require calls with
+// compiler wrappers, and vite's module calls.
+//
+// `findReference` finds the export under which the function itself can be imported. Exports are matched by identity
+// if the module can be loaded, and otherwise by source position (`staticExport`).
 
 import { realpathSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -83,6 +87,7 @@ function patternPath(pattern: AnyNode, local: string): string[] | undefined {
 
 export type ModuleCall = Omit<ImportRecord, "local">;
 
+/** The helpers that compilers wrap around `require`, and the kind of CommonJS interop that each performs. */
 const interops: Readonly<Record<string, Interop>> = {
   __toESM: "esbuild",
   __importStar: "star",
@@ -197,6 +202,7 @@ function isMainFile(path: string): boolean {
   return main !== undefined && (path === main || resolvedPath(path) === main);
 }
 
+/** Returns the real path of the program's main module, or undefined if there is none. */
 export function mainFile(): string | undefined {
   const entryPath = process.argv[1];
   return entryPath && getOrInsert(mainFileCache, entryPath, () => findMain(entryPath));

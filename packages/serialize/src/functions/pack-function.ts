@@ -1,5 +1,8 @@
 // Serializes ("packs") a task function in the same format as a value (see values/document.ts), with a hash
 // that identifies it. write-functions.ts writes the entries for the functions.
+//
+// The entry point is `packFunction`. It is followed by the cache of stateless functions, and by `explainFunction`,
+// which reports to the user what would be sent.
 import { isAcmeError } from "@acme/protocol";
 import { totalBytes } from "@acme/runtime/values";
 import { functionName } from "../inspect/inspector.js";
@@ -44,7 +47,7 @@ export interface PackOptions extends Omit<EncodeOptions, "isResult"> {
   readonly isWithoutSetUp?: boolean | undefined;
 }
 
-const stepsOf = ({ snapshot, isWithoutSetUp }: PackOptions) =>
+const setUpStepsOf = ({ snapshot, isWithoutSetUp }: PackOptions) =>
   (isWithoutSetUp ? undefined : snapshot?.setUp) ?? [];
 
 /** A packed function and the parts it was made of. */
@@ -73,7 +76,7 @@ export async function packFunction(
   fn: (...args: never[]) => unknown,
   options: PackOptions = {},
 ): Promise<PackedFunction> {
-  const cached = stepsOf(options).length > 0 ? undefined : getCachedPacking(fn);
+  const cached = setUpStepsOf(options).length > 0 ? undefined : getCachedPacking(fn);
   return cached ?? (await packParts(fn, options)).packed;
 }
 
@@ -123,7 +126,7 @@ interface WrittenTask extends Pick<PackedFunction, "frames" | "refs"> {
 function writeTask(fn: object, options: PackOptions): MaybePromise<WrittenTask> {
   const encoder = new GraphEncoder(options);
   const root = encoder.functionNode(fn);
-  const steps = stepsOf(options).map((step) => encoder.functionNode(step));
+  const steps = setUpStepsOf(options).map((step) => encoder.functionNode(step));
   if (steps.length > 0) encoder.addEntry([mark, tag.setUp, steps]);
   return whenReady(writeFunctions(encoder, options), ({ warnings, functions }) => {
     writeModules(encoder);

@@ -1,5 +1,9 @@
 // Identifies constants that cannot be copied, and that the receiver recreates from their initialisers:
 // functions created by Node itself, and library instances, which may hold tens of thousands of functions.
+//
+// `recreationInitializer` makes that decision. `setUpStatements` finds the statements that must run after the
+// initialiser. Counting functions is slow, so new library instances are detected only inside
+// `withLibraryDetection`.
 import { builtinReference } from "../inspect/builtins.js";
 import {
   isPlatformCode,

@@ -1,5 +1,7 @@
-// Edits stored packed values without loading their code, for projects that have moved and modules that have
-// been edited.
+// A run stores its function in serialized ("packed") form. The functions here read and edit that form without
+// loading its code, so that it stays usable after the project has moved or acme was upgraded (`relocate`,
+// `mapTexts`), or after its modules were edited (`withCurrentModules`). `holdsSourceText` and `boundArgument` only
+// read it.
 import { findAcmeModule, localUrl } from "../modules/installed-here.js";
 import { firstSeenHash, pinAcmeVersion } from "../modules/versions.js";
 import {

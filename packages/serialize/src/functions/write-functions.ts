@@ -2,6 +2,8 @@
 // find more functions, so this repeats until none is pending. It also records the versions of the needed
 // modules, so that the receiver can detect a mismatch. A "document" is one serialized value, and its
 // "table" holds its functions and shared objects; see values/document.ts.
+//
+// `writeFunctions` writes the entries, and `writeModules`, near the end, appends the versions.
 import { isObjectPrototype } from "../inspect/builtins.js";
 import { functionName } from "../inspect/inspector.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
@@ -159,6 +161,7 @@ function withIdentity(
   );
 }
 
+/** Hashes a function with its captures, by encoding it on its own. Returns null if it cannot be serialized. */
 function contentIdentity(
   target: object,
   { snapshot, path, isFactory = false }: IdentityOptions,
@@ -331,6 +334,7 @@ function findInheritance(target: object, prototype: object): Inheritance | undef
   return Object.getPrototypeOf(target) === base ? { base, statics: true } : { base };
 }
 
+/** Encodes an object's own properties as a "bag" node, or returns null if there are none. */
 function writeBag(
   encoder: GraphEncoder,
   entries: readonly OwnEntry[],

@@ -1,6 +1,9 @@
 // Recognises built-in values by identity: globals such as Math.sqrt, and the exports of node: modules that
 // are already loaded. Globals of other realms, such as the node:vm contexts of test runners, count as the
 // same built-ins.
+//
+// Such values are sent by name instead of being copied. The entry point is `builtinReference`, and the lists of
+// standard global names are at the end.
 
 import { builtinModules } from "node:module";
 import { isReference } from "@acme/runtime/values";
@@ -24,6 +27,7 @@ const shallowTags: ReadonlyMap<string, string> = new Map([
 ]);
 // These warn when read, or are other names of the global object.
 const skippedGlobals = new Set(["localStorage", "sessionStorage", "global", ...shallowGlobals]);
+/** How many levels of properties below a global are indexed. `Array.prototype.map` is two levels down. */
 const globalDepth = 3;
 
 let table: Map<unknown, BuiltinReference> | undefined;
@@ -104,7 +108,10 @@ function addGlobal(
   }
 }
 
-/** Such as `Array.prototype.last`. Node's own globals may be JavaScript too, and Temporal may be a polyfill. */
+/**
+ * Whether the program has added a function to a language built-in, as with `Array.prototype.last`. Node's globals
+ * and Temporal are exempt, because they may be written in JavaScript anyway.
+ */
 function isAddedByProgram(fn: object, [root = "", ...rest]: readonly string[]): boolean {
   if (rest.length === 0 || root === "Temporal" || !languageNames.has(root)) return false;
   return !isNativeText(Function.prototype.toString.call(fn));

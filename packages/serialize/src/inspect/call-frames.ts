@@ -1,4 +1,6 @@
-// Finds where the user's program is at this moment, and reads the variables of its running functions.
+// Workers repeat what the user's program has set up before a map (see ../set-up/find-set-up.ts). This file shows
+// that search how far the program has run: `callFrames` lists the stack, `scriptAt` returns a frame's source, and
+// `runningScopes` reads the variables of the running functions.
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { getOrInsert, orElse } from "@acme/runtime/values";

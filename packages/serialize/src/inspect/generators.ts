@@ -1,7 +1,9 @@
-// Finds the seeded random generators that a function can reach, and reads their state.
+// Every worker gets its own copy of a seeded random generator, so different calls of a map may draw the same
+// numbers. To detect that, `findGenerators` finds the generators that a function can reach, and gives access to
+// their state.
 //
-// JavaScript has no standard generator, so one is recognized by its code: a function without parameters that
-// does a generator's arithmetic. Its state is the numbers in its variables, and in `this` if it uses that.
+// JavaScript has no standard generator, so one is recognized by its code: a function without parameters that does a
+// generator's arithmetic. Its state is the numbers in its variables, and in `this` if it uses that.
 import { types } from "node:util";
 import { orElse } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
@@ -18,6 +20,7 @@ export interface FoundGenerator {
   state(): number[];
 }
 
+/** A value in the search queue. */
 interface Reached {
   readonly name: string;
   readonly value: unknown;
@@ -30,11 +33,13 @@ interface Reached {
   readonly isLikely?: boolean;
 }
 
+/** Matches what generators typically compute: `>>>`, `Math.imul`, `Math.sin`, or `*` and `%` with a large constant. */
 const arithmetic = />>>|Math\.(?:imul|sin)\(|[*%]\s*(?:0x[\da-f]{4,}|\d{5,})|\d{5,}n?\s*\*/i;
+/** Matches a call that seeds or resets a generator. */
 const seeding =
   /[^\w$](?:(?:re|set_?|init_?)?seed|srand|setState|reset|init)\s*\(|\.config\w*\(\s*\{[^}]*seed/i;
 /** Libraries bury their generators deep, but under names like these. */
-const telling = /rand|rng|twister|mersenne/i;
+const generatorName = /rand|rng|twister|mersenne/i;
 
 export const looksLikeGenerator = (text: string): boolean => arithmetic.test(text);
 
@@ -43,7 +48,10 @@ const wordsOf = (text: string): Set<string> => new Set(text.match(/[A-Za-z_$][\w
 const isInspectable = (value: unknown): value is object =>
   Object(value) === value && !types.isProxy(value);
 
-/** Returns none if the function may seed a generator itself, since its calls then equal those of a loop. */
+/**
+ * Searches the variables and members that `fn` and its arguments lead to. Returns no generators if the function may
+ * seed one itself, since its calls then give the same results as a plain loop.
+ */
 export function findGenerators(fn: object, args: readonly unknown[] = []): FoundGenerator[] {
   const words = wordsOf(textOf(fn));
   const queue: Reached[] = [fn, ...args].map((value, at) => {
@@ -70,29 +78,35 @@ export function findGenerators(fn: object, args: readonly unknown[] = []): Found
       if (bound) add({ ...one, value: bound.target, holder: Object(bound.self) as object });
       continue;
     }
-    const own = wordsOf(text);
-    const variables = variablesOf(value, own);
-    const self = own.has("this") ? holder : undefined;
+    const ownWords = wordsOf(text);
+    const variables = variablesOf(value, ownWords);
+    const self = ownWords.has("this") ? holder : undefined;
     if (isGenerator(value, variables, one.key)) {
-      const state = () => numbersIn([self, ...variablesOf(value, own).values()]);
+      const state = () => numbersIn([self, ...variablesOf(value, ownWords).values()]);
       const counts = text.includes("Math.sin(");
       const names = [...variables.keys()];
       found.push({ name: one.name, owner: self ?? value, counts, state, variables: names });
       if (value !== fn) continue;
     } else otherCode += `${text.slice(text.indexOf("("))}\n`;
     for (const [key, next] of variables) {
-      const name = value === fn ? key : extended(one.name, key);
-      add({ name, value: next, words: own, isLikely: telling.test(`${key} ${one.key}`) });
+      const name = value === fn ? key : extendPath(one.name, key);
+      add({
+        name,
+        value: next,
+        words: ownWords,
+        isLikely: generatorName.test(`${key} ${one.key}`),
+      });
     }
-    if (self !== undefined) add(...membersOf(self, { ...one, words: own }));
+    if (self !== undefined) add(...membersOf(self, { ...one, words: ownWords }));
   }
   if (seeding.test(otherCode)) return [];
+  // Assigning one of a generator's variables from other code also counts as seeding it.
   const assigned = new Set(otherCode.match(/(?<!(?:const|let|var) |[.\w$])[\w$]+(?=\s*=[^=>])/g));
   return found.filter(({ variables }) => !variables.some((name) => assigned.has(name)));
 }
 
-/** Further variables are usually those of a library, and would mean nothing to the user. */
-const extended = (path: string, name: string): string =>
+/** Appends a name to a path, up to two names. Further ones are usually a library's, and mean nothing to the user. */
+const extendPath = (path: string, name: string): string =>
   path.includes(" → ") ? path : `${path} → ${name}`;
 
 /** A method such as `next` may leave the arithmetic to helpers. */
@@ -104,21 +118,21 @@ function isGenerator(fn: object, variables: ReadonlyMap<string, unknown>, key = 
 }
 
 /**
- * Only a getter with a telling name is run, since a library may make its functions on first use. An engine's
- * `next` is often called by a function that gets it as an argument.
+ * Only a getter whose name suggests a generator is run, since a library may make its functions on first use. An
+ * engine's `next` is often called by a function that gets it as an argument.
  */
 function* membersOf(holder: object, { name, words, key }: Reached): Generator<Reached> {
   const isList = Array.isArray(holder) || ArrayBuffer.isView(holder);
   const hidden = isList
     ? []
-    : Object.keys(holder).filter((one) => /^_/.test(one) && telling.test(one));
+    : Object.keys(holder).filter((one) => /^_/.test(one) && generatorName.test(one));
   for (const word of [...words, "next", ...hidden]) {
     let from: object | null = holder;
     while (isInspectable(from) && !Object.hasOwn(from, word)) from = Object.getPrototypeOf(from);
-    const value: unknown = telling.test(word)
+    const value: unknown = generatorName.test(word)
       ? orElse(() => Reflect.get(holder, word), undefined)
       : isInspectable(from) && Object.getOwnPropertyDescriptor(from, word)?.value;
-    const isLikely = telling.test(`${word} ${key}`);
+    const isLikely = generatorName.test(`${word} ${key}`);
     if (isInspectable(value)) yield { name, value, holder, key: word, words, isLikely };
   }
 }
@@ -136,6 +150,7 @@ function variablesOf(fn: object, words: ReadonlySet<string>): Map<string, unknow
   return variables;
 }
 
+/** Collects the numbers in these values and the objects within them, up to `generatorStateNumbers`. */
 function numbersIn(values: readonly unknown[]): number[] {
   const numbers: number[] = [];
   const queue = new Set<object>([values]);

@@ -1,4 +1,6 @@
-// The connection to V8's inspector in this thread. The debugger is enabled only briefly.
+// This thread's connection to V8's inspector, which shows what JavaScript itself cannot, such as the variables of a
+// closure. `sendCommand` connects on first use. Commands of the `Debugger` domain need `enableDebugger` first,
+// which lasts only briefly because it slows the program down.
 import type inspector from "node:inspector";
 import { builtinModule } from "../modules/native-import.js";
 import { FunctionShipError } from "../ship-error.js";

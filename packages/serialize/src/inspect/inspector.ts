@@ -1,5 +1,8 @@
 // Uses V8's inspector to examine functions of this process: their location, script, captured variables and
 // bound values.
+//
+// `inspectFunction` is the entry point, and `loadedScript` returns the script. The second half of the file
+// implements `lexicalThis`, which finds an arrow function's `this` with a breakpoint.
 
 import { runInThisContext } from "node:vm";
 import { serializeLimits } from "../limits.js";

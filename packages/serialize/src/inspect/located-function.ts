@@ -1,5 +1,8 @@
 // Locates a function in its script and collects its source, scopes and surrounding syntax. Source maps
 // affect only reported locations, and must never affect how a serialized function behaves.
+//
+// The entry point is `locateFunction`. Helpers for positions and error messages follow, and then `isPlatformCode`
+// and `classInfoOf`, which tell Node's own functions and classes from the user's.
 
 import { SourceMap } from "node:module";
 import { getOrInsert } from "@acme/runtime/values";

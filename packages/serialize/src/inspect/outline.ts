@@ -46,7 +46,7 @@ export function moduleNameOf(specifier: string): ModuleName {
   return name === "" ? "*" : `${name}/`;
 }
 
-/** An alias or a workspace package may be any of the user's modules. */
+/** Like `moduleNameOf`, but `*` (any module) for a bare specifier, which may be an alias or a workspace package. */
 const namespaceOf = (specifier: string): ModuleName =>
   /^(?:\.|\/|file:)/.test(specifier) || isBuiltin(specifier) ? moduleNameOf(specifier) : "*";
 
@@ -61,6 +61,7 @@ const digest = (text: string): string => hash("sha256", text).slice(0, 32);
 const nameOf = (node: AnyNode): string =>
   node.type === "Identifier" ? node.name : node.type === "Literal" ? String(node.value) : "";
 
+/** Splits a top-level statement into parts. Most are one part, but imports and exports may be several. */
 function partsOf(statement: AnyNode, namespaces: Namespaces): CodePart[] {
   if (statement.type === "EmptyStatement") return [];
   if (statement.type === "ExportAllDeclaration") {
@@ -108,12 +109,13 @@ function bindingParts(
   const bindings = statement.specifiers.map((one): CodePart => {
     const code = digest(`${source} ${syntaxText(one)}`);
     if (one.type === "ImportNamespaceSpecifier") return { code };
-    const [name, given] =
+    const [name, originalName] =
       one.type === "ExportSpecifier"
         ? [nameOf(one.exported), nameOf(one.local)]
         : [one.local.name, one.type === "ImportSpecifier" ? nameOf(one.imported) : "default"];
-    if (given === "default" && isBuiltin(source)) return { code };
-    const imports = given === "default" && namespaceOf(source) !== "*" ? defaultOf(source) : given;
+    if (originalName === "default" && isBuiltin(source)) return { code };
+    const imports =
+      originalName === "default" && namespaceOf(source) !== "*" ? defaultOf(source) : originalName;
     const namespace = source === "" ? namespaces.get(imports) : undefined;
     const listed = namespace === undefined ? [] : [namespace];
     return { code, name, imports, names: [imports], listed, isPlain: true };
@@ -145,6 +147,7 @@ function moduleLoadedBy(node: AnyNode): ModuleName | undefined {
   return source.type === "Literal" ? namespaceOf(nameOf(source)) : "*";
 }
 
+/** Hashes a statement, and lists the names that it mentions and the modules of which it may use any export. */
 function partOf(statement: AnyNode, namespaces: Namespaces): CodePart {
   const [names, listed, printed] = [new Set<string>(), new Set<ModuleName>(), new Set<string>()];
   const ancestors: AnyNode[] = [];

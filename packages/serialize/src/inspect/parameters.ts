@@ -1,4 +1,5 @@
-// Reads a function's parameters from its source.
+// Reads a function's parameters from its source, because `fn.length` shows neither names nor defaults.
+// `parametersOf` lists all of them, and `defaultedParameter` checks a single position, also of a bound function.
 import { isNativeText } from "./builtins.js";
 import { inspectFunction } from "./inspector.js";
 import { type AnyNode, isFunction, parseFunctionText } from "./syntax.js";

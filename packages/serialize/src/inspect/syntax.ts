@@ -1,5 +1,8 @@
 // Parses functions and scripts with acorn, and resolves names to their declarations. All of JavaScript's
 // hoisting rules are implemented here.
+//
+// The file has three parts: parsing (`parseFunctionText`, `parseScript`), queries on the tree (`childrenOf`,
+// `enclosingNodes`, `findBinding`), and the `declare…` functions, which collect the names that a scope declares.
 
 import { createRequire } from "node:module";
 import { getOrInsert, orElse } from "@acme/runtime/values";

@@ -21,6 +21,7 @@ export function parseWithoutTypes(
   return orElse(() => parse("module"), undefined) ?? orElse(() => parse("script"), undefined);
 }
 
+/** Serializes a tree from `parseWithoutTypes`, for hashing or comparison. */
 export const syntaxText = (node: object): string =>
   JSON.stringify(node, (_, value: unknown) => (typeof value === "bigint" ? `${value}` : value));
 

@@ -1,5 +1,7 @@
 // Decodes values and functions from other processes. Values are decoded synchronously unless a module must
 // be loaded.
+//
+// `decodeValue` decodes any value. `loadFunction` decodes a task function, and caches it by hash.
 
 import { totalBytes } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
@@ -89,6 +91,7 @@ function decode(frames: readonly Uint8Array[], options: ReadOptions): MaybePromi
   return whenReady(prepareFunctions(document), run);
 }
 
+/** Returns the table index of the set-up steps that were sent with a function, if there are any (see ../set-up). */
 const setUpIndex = ({ functions, table }: GraphDocument): number | undefined =>
   functions.find((at) => (table[at] as readonly unknown[])[1] === tag.setUp);
 

@@ -1,5 +1,5 @@
-// Starts the thread in which Node runs our module hooks before version 22.15. Storing modules and watching
-// them share this one thread.
+// Before version 22.15, Node runs module hooks in a separate thread. `hooksThreadPort` starts that thread, which
+// stored-modules.ts and watch-modules.ts share. `loader` gives both files typed access to Node's module internals.
 import Module, { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";

@@ -1,5 +1,8 @@
 // Rebuilds functions and classes from their serialized entries (see values/document.ts for the format).
 // This is synchronous: decode-value.ts loads the needed modules first.
+//
+// The entry point is `makeFunction`. Most of the file serves functions that were sent as source: `makeSource`
+// restores their variables and properties, and `compile` generates the code around their text.
 import { createRequire } from "node:module";
 import { dirname } from "node:path";
 import { getOrInsert, totalBytes } from "@acme/runtime/values";
@@ -66,6 +69,7 @@ function resolveExport(record: ReferenceRecord): unknown {
   });
 }
 
+/** Rebuilds a function from `[mark, tag.source, record, captured names and nodes, own properties, prototype]`. */
 function makeSource(decoder: GraphDecoder, index: number, node: unknown[]): unknown {
   const record = node[2] as SourceRecord;
   const captured = node[3] as unknown[];
@@ -185,6 +189,7 @@ function compileSource(record: SourceRecord, captured: readonly string[]): Sourc
   return factory(...providedValues(record));
 }
 
+/** Compiles the source inside a wrapper that declares `names` as variables and returns a `SourceInstance`. */
 function compile(record: SourceRecord, names: readonly string[]): Factory {
   recordSentFunction(record.text);
   const freeParameters = parameters.filter((name) => !names.includes(name));
@@ -229,6 +234,7 @@ function scriptName({ url, mapped }: SourceRecord): string {
     : (filePath(fullUrl) as string);
 }
 
+/** Returns the values of `parameters`, in the same order, as the function's original module would have them. */
 function providedValues(record: SourceRecord): unknown[] {
   const url = scriptUrl(record.url);
   if (record.provided.length === 0 && !record.usesMeta) return [];

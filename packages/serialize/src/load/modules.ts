@@ -1,5 +1,9 @@
 // Loads and caches the modules that functions refer to. Failures become errors that name the module, the
 // host and a remedy.
+//
+// For a received function, `loadModule` and `loadReference` load ahead of time, so that `importedModule` and
+// `definingModule` can then answer synchronously. `importModule` and `loadExport`, in the second half, load a
+// module or function that the user has named.
 
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -90,6 +94,7 @@ function importBaseUrl(parentUrl: string): string {
   return path === undefined || isLoadable(path) ? local : import.meta.url;
 }
 
+/** Runs `load`, registering tsx first or for a retry where that is needed. Failures become FunctionShipErrors. */
 async function withTypeScript(
   specifier: string,
   parentUrl: string,

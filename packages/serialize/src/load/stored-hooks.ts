@@ -1,5 +1,5 @@
-// Module hooks that load ES modules from stored sources. They support both Node's synchronous hooks and the
-// older, promise-based hooks that run in a separate thread.
+// Module hooks that load ES modules from the copies stored with a run (see stored-modules.ts). They support
+// both Node's synchronous hooks and the older, promise-based hooks that run in a separate thread.
 import { existsSync, readFileSync } from "node:fs";
 import { orElse } from "@acme/runtime/values";
 import { isPromise } from "../maybe-promise.js";

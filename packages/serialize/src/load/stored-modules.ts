@@ -1,5 +1,6 @@
-// Makes this thread load modules from stored copies instead of their files. The modules keep their original
-// `import.meta.url` and `__filename`.
+// A run stores copies of the user's modules, so that editing or deleting a file does not affect the calls that are
+// still to run. `useStoredModules` makes this thread load those copies instead of the files. The modules keep their
+// original `import.meta.url` and `__filename`.
 import { hash } from "node:crypto";
 import fs from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,8 @@
 // Enables TypeScript imports in this thread, using Node's own support if possible and tsx otherwise. If a
 // sender uses tsx, it is used here from the start.
+//
+// modules.ts calls `registerTsxForSenders` and `ensureTypeScript` before an import. If the import still fails and
+// `needsTypeScript` says so, it calls `registerTsx` and tries again.
 import { tsxIn } from "@acme/runtime/text";
 import { importFrom, importUrl, stripQuery } from "../modules/native-import.js";
 import { FunctionShipError } from "../ship-error.js";

@@ -1,4 +1,7 @@
-// Reports the modules that this thread loads, and remembers whether it has loaded any code of users.
+// A call's result depends on the modules that it loads, so acme records them. `watchModules` reports each module
+// that this thread resolves or loads, by `import` or by `require`.
+//
+// The `recordSent…` functions note which code has been sent to this thread, and `hasReceivedCode` queries that.
 import { syncBuiltinESMExports } from "node:module";
 import { resolve as resolvePath } from "node:path";
 import { type MessagePort, receiveMessageOnPort } from "node:worker_threads";
@@ -64,7 +67,10 @@ export function watchModules(report: ModuleListener): ModuleWatch {
   return { receive, onLoaderRead: (path) => report(loadingEvent(path)) };
 }
 
-/** Once anybody has registered hooks, their thread reads the ES modules. Options may have done so already. */
+/**
+ * Calls `start` as soon as anyone registers module hooks, because ES modules are then read in the hooks' thread.
+ * Command-line options may have registered some already.
+ */
 function whenLoadsLeaveThread(start: () => void): void {
   const options = [...process.execArgv, process.env.NODE_OPTIONS].join(" ");
   if (

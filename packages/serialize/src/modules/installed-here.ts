@@ -1,5 +1,7 @@
 // Finds a sender's module on a machine that does not share its folders: in a local installation of the same
 // package, or in an archive of the program. The caller verifies the content.
+//
+// `localUrl` does this. `findAcmeModule` handles a related case: a stored function from another release of acme.
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";

@@ -1,5 +1,7 @@
 // Imports modules through node's own loader, whatever tool transformed this file: a plain
 // `import()` would go through a test runner's module graph and load second copies.
+//
+// Use `importFrom` or `importUrl` to import, and `compileWithImports` to compile text that contains `import()`.
 
 import { fileURLToPath } from "node:url";
 import vm from "node:vm";

@@ -1,5 +1,7 @@
 // Resolves module specifiers for use in another process. Relative specifiers become file: URLs. Bare
 // specifiers are kept, and the receiver resolves them from the original module.
+//
+// `resolveSpecifier` does this. `scriptUrl` and `filePath` convert between V8's script names, URLs and paths.
 import { existsSync, statSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { storedTexts } from "./stored-texts.js";

@@ -1,5 +1,8 @@
 // Hashes module files, so that a client and a worker can verify that they have the same code. Each file's
 // hash is fixed when this process first sees it, because that is the version it loads.
+//
+// The file has three parts: the hash of one file (`firstSeenHash`), the sender's list of all files and packages
+// that a function imports (`neededModules`), and the receiver's check of that list (`checkVersions`).
 
 import { hash as digest } from "node:crypto";
 import { existsSync, readFileSync, statSync } from "node:fs";
@@ -177,8 +180,8 @@ function packageIdInFolder(folder: string): string | undefined {
 }
 
 /**
- * Pins acme's packages to their names and version in the earliest run folders, so that upgrading acme is not a
- * code change. There, `calls` and `tables` are part of the client.
+ * Rewrites the `name@version` of an acme package to what the earliest run folders recorded, so that upgrading acme
+ * does not count as a code change. In those folders, `calls` and `tables` are part of the client package.
  */
 export const pinAcmeVersion = (id: string) =>
   id.replace(/^@acme\/(?:calls|tables)@/, "@acme/client@").replace(/^(@acme\/.+)@.*/, "$1@0.1.0");

@@ -14,7 +14,7 @@ export const receivedSetUps = new WeakMap<object, readonly SetUpStep[]>();
 
 let applied: { key: string; steps: readonly SetUpStep[]; done: Promise<void> } | undefined;
 
-/** The steps that have run in this process, which a map that a call starts needs too. */
+/** Returns the steps that have run in this process. If a call starts a nested map, that map needs them too. */
 export const appliedSteps = (): readonly SetUpStep[] => applied?.steps ?? [];
 
 /**
@@ -66,8 +66,9 @@ export const stateDigest = (value: unknown): string =>
     inspect(value, { depth: 6, maxArrayLength: null, maxStringLength: null, customInspect: false }),
   );
 
-/** What the texts of steps call. Stored runs depend on these names. */
+/** The helpers that generated steps call as `acme$` (see steps.ts). Stored runs depend on these names. */
 const stepTools = {
+  /** Replaces the content of `target` with that of `copy`, in place. */
   refill(target: object, copy: object): void {
     if (types.isTypedArray(target)) target.set(copy as never);
     else if (types.isMap(target) || types.isSet(target)) {

@@ -38,6 +38,7 @@ import {
   usesIn,
 } from "./uses.js";
 
+/** One change that workers must repeat, and the code that made it. */
 export interface Change {
   readonly code: LiveCode;
   readonly use: Use;
@@ -55,13 +56,14 @@ export interface Change {
 const startingWith = (words: string): RegExp =>
   new RegExp(`^(?:${words.split(/\s+/).join("|")})(?![a-z])`);
 
+/** Names of library functions that configure the library, if their result is unused. */
 const setUpName =
   startingWith(`(un|de)?register (re)?set use extend add init config define enable disable install
   load update change apply override import mixin plugin createUnit alias setup initiali[sz]e configure defaults?
   \\w*[lL]ocale$ seed\\w*`);
 /** These change a library even if their result is used. */
 const initializingName = /^(?:init|initiali[sz]e|configure|setup|register\w*)$|DefaultLocale$/;
-/** Other awaited calls, such as `await queue.add(job)`, change something outside the process. */
+/** The only awaited calls that count as set-up. Others, such as `await queue.add(job)`, act outside the process. */
 const awaitedSetUpName =
   /^(?:init\w*|configure|setup|use|(?:register|load)\w*|(?:change|set)[A-Z]\w*)$/;
 /** Methods of the user that change what a call has returned, as in `Config.get().setGain(2)`. */
@@ -69,16 +71,18 @@ const setterName = startingWith("set register configure enable disable use");
 const mergingName = /^(?:merge|assign|defaults)/;
 /** These act only if their result is unused, as in `db.exec(sql)`. */
 const commandName = /^(?:exec|execute|run|query|fetch)$/;
+/** Names of functions that act outside the process, and so must not run again on workers. */
 export const actionName =
   startingWith(`write appendFile output save rm remove(Sync)?$ unlink emptyDir rename
   copy(File|Sync|$) cp move truncate exec(Sync|File) spawn fork post put send upload insert drop exit compute$ detach
   submit`);
 
-/** Settings of how much is printed never stop a map. */
+/** Matches logging settings. A map is never refused because one of them cannot be repeated. */
 export const logSetting = /log_?level|verbos/i;
 const isLogger = (value: unknown): boolean =>
   ["info", "warn", "error"].every((key) => typeof member(value, key) === "function");
 
+/** Returns the import that the variable of a use comes from, if any. */
 export function importOf(code: LiveCode, use: Use): ImportRecord | undefined {
   const { binding, level } = variableOf(code, use);
   return level === "parameter" ? undefined : binding && importRecord(use.root, binding, code.url);
@@ -102,6 +106,7 @@ function withoutAlias(code: LiveCode, use: Use): Use {
   return withoutAlias(code, { ...use, root: source.root, path });
 }
 
+/** The search for the effects of one use of a variable. Call `visit`, then read `changes` and `actions`. */
 export class EffectSearch {
   readonly changes: Change[] = [];
   /** The functions and methods that must not run again, such as `writeFileSync`. */
@@ -109,18 +114,20 @@ export class EffectSearch {
   readonly #reach: Reach;
   readonly #isRunning: (code: LiveFunction) => boolean;
   readonly #visited = new Set<object>();
+  /** True inside a "tried" function: one that the map uses, and that the program has already called itself. */
   #isInTried = false;
 
-  /** @param isRunning - whether the map is started from within a function, whose statements are judged apart */
+  /** @param isRunning - whether a function is on the call stack, in which case its statements are searched anyway */
   constructor(reach: Reach, isRunning: (code: LiveFunction) => boolean) {
     this.#reach = reach;
     this.#isRunning = isRunning;
   }
 
-  visit(code: LiveCode, given: Use): void {
-    if (given.kind === "read") return;
-    const isAssigned = given.kind === "write" && given.path.length === 0 && !given.cut;
-    const use = isAssigned ? given : withoutAlias(code, given);
+  visit(code: LiveCode, originalUse: Use): void {
+    if (originalUse.kind === "read") return;
+    const isAssigned =
+      originalUse.kind === "write" && originalUse.path.length === 0 && !originalUse.cut;
+    const use = isAssigned ? originalUse : withoutAlias(code, originalUse);
     const { level, id } = variableOf(code, use);
     const name = use.node.type === "CallExpression" && (keyOf(use.node.callee) ?? use.root);
     if (id === "console" || (id === "process" && name !== "exit")) return;
@@ -217,7 +224,7 @@ export class EffectSearch {
   }
 
   #visitFunction(fn: object, self: unknown, args: readonly unknown[]): void {
-    // What the function's own code does when it is tried, it does again on the workers.
+    // Workers run a tried function themselves, so only effects that depend on its arguments need repeating.
     const isMethod = this.#reach.has(self) && !this.#reach.words.has(member(fn, "name") as string);
     const isTried = this.#isInTried || (this.#reach.functions.has(fn) && !isMethod);
     if (isTried && args.length === 0) return;
@@ -251,6 +258,7 @@ export class EffectSearch {
     this.#isInTried = wasInTried;
   }
 
+  /** Guesses whether a call configures a library that the mapped function uses. */
   #setsUpLibrary(
     code: LiveCode,
     use: Use,

@@ -61,7 +61,7 @@ export function assertNoEarlyConstants(reach: Reach): void {
 
 const modules = new Map<string, Module | undefined>();
 
-/** Returns undefined for a module that does not read its context. */
+/** Returns undefined for a module that reads neither the environment nor the working directory. */
 function moduleAt(url: string): Module | undefined {
   return getOrInsert(modules, url, () => {
     const text = orElse(() => readFileSync(filePath(url) ?? "", "utf8"), "");
@@ -86,15 +86,15 @@ function expressionFor(module: Module, names: readonly string[]): Expression | u
   const exported = (body as readonly AnyNode[]).find(
     (one) => one.type === "ExportDefaultDeclaration",
   )?.declaration;
-  const given = declared?.type === "VariableDeclarator" ? declared : undefined;
+  const declarator = declared?.type === "VariableDeclarator" ? declared : undefined;
   if (assignedAnywhere(module.program).has(name)) return undefined;
   // The default export of CommonJS holds the named ones.
   if (name === "default" && !exported) return expressionFor(module, keys);
   if (name === "default" && exported?.type === "Identifier")
     return expressionFor(module, [exported.name, ...keys]);
-  let node: AnyNode | null | undefined = name === "default" ? exported : given?.init;
+  let node: AnyNode | null | undefined = name === "default" ? exported : declarator?.init;
   // A name in a pattern stands for itself, and brings its declaration along.
-  if (given && given.id.type !== "Identifier") node = nameIn(given.id, name);
+  if (declarator && declarator.id.type !== "Identifier") node = nameIn(declarator.id, name);
   let depth = 0;
   for (; node?.type === "ObjectExpression" && depth < keys.length; depth++) {
     const property: AnyNode | undefined = node.properties.findLast(
@@ -109,6 +109,7 @@ function expressionFor(module: Module, names: readonly string[]): Expression | u
 const nameIn = (pattern: AnyNode, name: string): AnyNode | undefined =>
   usesIn(pattern).find(({ root, node }) => root === name && node.type === "Identifier")?.node;
 
+/** Whether evaluating the expression now gives something other than the `value` that the module computed. */
 function isOutdated(module: Module, { node, isProperty }: Expression, value: unknown): boolean {
   const expression = module.source.slice(node.start, node.end);
   if (typeof value === "function") return false;
@@ -116,6 +117,7 @@ function isOutdated(module: Module, { node, isProperty }: Expression, value: unk
   if (!readsContext.test(text) || varying.test(text)) return false;
   const now = compute(text, process.env);
   const atStart = compute(text, startVariables());
+  // `had` is the program's value, `has` the one computed now, and `first` the one from the initial environment.
   const differs = (had: unknown, has: unknown, first: unknown, depth: number): boolean => {
     if (isObject(had) && isObject(has))
       return (
@@ -174,8 +176,13 @@ function compute(text: string, variables: Variables): { value: unknown } | undef
   // A promise could reject, with nobody to handle it.
   if (/\b(?:async|Promise)\b|\bimport\s*\(/.test(text)) return undefined;
   const { argv, platform } = process;
-  const given = { env: { ...variables }, cwd: () => process.cwd(), argv: [...argv], platform };
-  const strict = new Proxy(given, {
+  const fakeProcess = {
+    env: { ...variables },
+    cwd: () => process.cwd(),
+    argv: [...argv],
+    platform,
+  };
+  const strict = new Proxy(fakeProcess, {
     get: (target, key) => (key in target ? Reflect.get(target, key) : assert.fail()),
   });
   const context = { process: strict, acme$: { process: strict, path } };

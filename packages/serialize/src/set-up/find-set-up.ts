@@ -2,6 +2,10 @@
 // not run the program, so they must repeat this "set-up". `findSetUp`, the entry point of this folder, searches the
 // statements that have run so far, and returns the steps for workers. For an assignment, it sends the resulting value,
 // which is correct however it was computed. Only function calls are run again.
+//
+// `findSetUp` runs the checks that may refuse a map, and `SetUpSearch` turns the statements into steps. It relies
+// on reach.ts (what the function uses), program-statements.ts (what has run), changes.ts (what a statement changes)
+// and steps.ts (the code of a step).
 
 import { isBuiltin } from "node:module";
 import { isAcmeError } from "@acme/protocol";
@@ -93,6 +97,7 @@ const visited = new WeakSet<object>();
 const isConstructor = (node: AnyNode): boolean =>
   node.type === "MethodDefinition" && node.kind === "constructor";
 
+/** The search for one map. Call `steps` once. It returns imports first, then changes, and then checks. */
 class SetUpSearch {
   /** Whether a loop around the map goes on to a call that the next round needs. */
   hasLaterCalls = false;
@@ -135,6 +140,7 @@ class SetUpSearch {
     return [...importSteps(statements, this.#reach, this.#frames, steps.length > 0), ...steps];
   }
 
+  /** Adds the steps for one statement: a copy of each value that can be copied, and a replay for other changes. */
   #addStatement(statement: Statement): void {
     if (importsIn(statement.node, statement.url).length > 0) return;
     const found = statement.uses
@@ -181,7 +187,10 @@ class SetUpSearch {
       (one) => one.url === url && start <= one.offset && one.offset < start + text.length,
     );
 
-  /** Whether the statement's module can name what has changed. */
+  /**
+   * Whether a change can be sent as a value, which requires that the statement's module can name the changed
+   * object.
+   */
   #canCopy(statement: Statement, { kind, code, use }: Change): boolean {
     if (kind !== "property" && kind !== "content") return false;
     const { level } = variableOf(code, use);
@@ -190,6 +199,7 @@ class SetUpSearch {
     return isInScope && level !== "local" && importOf(code, use) !== undefined;
   }
 
+  /** Adds a step that runs the statement again on workers. Throws if that would be unsafe. */
   #addReplay(
     statement: Statement,
     calls: readonly { use: Use; actions: string[]; changes: Change[] }[],
@@ -222,7 +232,10 @@ class SetUpSearch {
       this.#addValue(statement, replay, change);
   }
 
-  /** What a statement has assigned counts as code, also if only running it again finds the object. */
+  /**
+   * Adds a step that assigns the primitive which a replayed statement has set, so that it counts as part of the
+   * code.
+   */
   #addValue(statement: Statement, replay: Replay, change: Change): void {
     const { code, kind, chain, use, value } = change;
     if (code !== statement || kind !== "property" || value === undefined || isObject(value)) return;
@@ -245,7 +258,7 @@ class SetUpSearch {
     this.#checks.push(replay.stepFor(text, [], { acme$now: expected }));
   }
 
-  /** Of a value that is made only once, the fields that no call assigns. */
+  /** Returns the parts of a lazily initialized value that can be compared: the primitives that no call assigns. */
   #settledParts({ code, use, chain, value }: Change): Pick<Change, "chain" | "value">[] {
     if (!isLazyWrite(use, code.uses)) return [];
     if (!isObject(value)) return [{ chain, value }];
@@ -264,7 +277,7 @@ class SetUpSearch {
       }));
   }
 
-  /** Such a value may come from trying the function. */
+  /** Whether the mapped function also changes this value, which may then stem from a trial call in the program. */
   #isChangedByCalls({ code, use, chain, value }: Change): boolean {
     const uses = this.#reach.uses.get(variableOf(code, use).id) ?? [];
     return uses.some(

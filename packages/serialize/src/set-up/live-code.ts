@@ -133,7 +133,10 @@ export function variableOf(code: LiveCode, { root, ancestors }: Use): Variable {
     : { level: "outer", binding, id: `${id} ${binding.node.start}` };
 }
 
-/** How many of these nodes lead to the module's statements. tsx puts a function around a CommonJS module. */
+/**
+ * Returns how many of these nested nodes enclose the module's statements: 1 (the program), or 5 if tsx has wrapped
+ * a CommonJS module in a function (program, statement, call, function and body).
+ */
 export function moduleDepth([program, statement, call, callee]: readonly AnyNode[]): number {
   const isWrapped =
     program?.type === "Program" &&
@@ -153,5 +156,6 @@ export function valuesAlong(code: LiveCode, use: Use, { root, path }: Chain = us
   return values;
 }
 
+/** Reads a property. Returns undefined if `holder` is not an object, or a getter throws. */
 export const member = (holder: unknown, key: string): unknown =>
   isObject(holder) ? orElse(() => Reflect.get(holder, key), undefined) : undefined;

@@ -17,7 +17,7 @@ export function assertNoLostChanges(fn: object, reach: Reach, frames: readonly P
       if (reach.hasSharedMemory && writesSharedMemory(fn, reach, write))
         throw lostError(write, "which is on a SharedArrayBuffer that workers get a copy of");
       if (level === "parameter" || level === "global") continue;
-      // The calls themselves find out whether they repeat a generator's numbers.
+      // Skip random generators. Whether they repeat their numbers is checked while the calls run.
       const { node, text } = write.code;
       if (isFunction(node) && node.params.length === 0 && looksLikeGenerator(text)) continue;
       const related = uses.filter((use) => overlaps(use, write));
@@ -37,14 +37,16 @@ const lostError = ({ root, code: { location } }: ReachedUse, reason: string) =>
       "to number the calls, use getTaskContext().taskId",
   });
 
-const methodOf = (use: ReachedUse): string | undefined =>
+const collectionMethodOf = (use: ReachedUse): string | undefined =>
   use.kind === "call" && !use.cut && isCollection(use.values.at(-2)) ? use.path.at(-1) : undefined;
 
 const isWrite = (use: ReachedUse): boolean =>
-  use.kind === "write" || mutators.test(methodOf(use) ?? "");
+  use.kind === "write" || mutators.test(collectionMethodOf(use) ?? "");
 
-const targetOf = (use: ReachedUse) => (methodOf(use) ? use.path.slice(0, -1) : use.path);
+/** The path of the value that a write changes. For `a.list.push(x)` it is `list`. */
+const targetOf = (use: ReachedUse) => (collectionMethodOf(use) ? use.path.slice(0, -1) : use.path);
 
+/** Whether a use touches what a write changes, because one path is a prefix of the other. */
 const overlaps = (use: Use, write: ReachedUse): boolean =>
   targetOf(write).every((key, at) => (use.path[at] ?? key) === key);
 
@@ -55,7 +57,7 @@ const isPrinted = ({ ancestors }: Use): boolean =>
       /^(?:console|process|log(?:ger)?)$/.test(chainOf(node.callee)?.root ?? ""),
   );
 
-/** The reads whose value goes somewhere else than into the variable itself, or onto the screen. */
+/** Returns the uses that read the value, except those that only print it or accumulate into the same variable. */
 const readsOf = (related: readonly ReachedUse[]): ReachedUse[] =>
   related.filter((use) => {
     if (isPrinted(use) || guardsPrint(use)) return false;
@@ -79,11 +81,14 @@ function guardsPrint({ ancestors, node }: Use): boolean {
   );
 }
 
-/** The direction in which a write moves the old value, or undefined if it replaces it. */
+/**
+ * Returns the operator by which a write builds on the old value, such as `+` for `n++` or `n += x`. Any formula of
+ * the old value counts as `+`. Returns undefined if the write replaces the value.
+ */
 function accumulates(use: ReachedUse): string | undefined {
   const { node, root } = use;
   if (node.type === "UpdateExpression") return node.operator[0];
-  const isSet = methodOf(use) === "set" && node.type === "CallExpression";
+  const isSet = collectionMethodOf(use) === "set" && node.type === "CallExpression";
   if (!isSet && node.type !== "AssignmentExpression") return undefined;
   if (node.type === "AssignmentExpression" && /^(?:[-+*/%^]|\*\*)=$/.test(node.operator))
     return node.operator[0];
@@ -119,6 +124,7 @@ function isCache(write: ReachedUse, related: readonly ReachedUse[]): boolean {
   return mayHoldResults && !accumulates(write) && readsOf(related).some((use) => !isWrite(use));
 }
 
+/** Whether the program's source reads the written variable after the map, outside of the functions that are sent. */
 function isReadAfterMap(write: ReachedUse, reach: Reach, frames: readonly ProgramFrame[]): boolean {
   const sent = [...reach.functions.values()].flatMap((code) => code ?? []);
   return frames.some(({ url, program, offset, nodes }) => {

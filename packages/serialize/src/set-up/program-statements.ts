@@ -42,13 +42,17 @@ export interface Statement extends LiveCode {
 
 /** Returns the user's frames, outermost first. There are none under a test runner that rewrites imports. */
 export function programFrames(): ProgramFrame[] {
-  const own = callFrames().filter(({ url }) => isOwnFile(url));
+  const userFrames = callFrames().filter(({ url }) => isOwnFile(url));
   const main = scriptUrl(mainFile() ?? "");
   // A main file that has started an async function without awaiting it has run to its end.
-  if (own.length > 0 && isOwnFile(main) && !own.some(({ url }) => stripQuery(url) === main))
-    own.unshift({ url: main, offset: Number.POSITIVE_INFINITY, place: "", scriptHash: "" });
+  if (
+    userFrames.length > 0 &&
+    isOwnFile(main) &&
+    !userFrames.some(({ url }) => stripQuery(url) === main)
+  )
+    userFrames.unshift({ url: main, offset: Number.POSITIVE_INFINITY, place: "", scriptHash: "" });
   const frames: ProgramFrame[] = [];
-  for (const frame of own.toReversed()) {
+  for (const frame of userFrames.toReversed()) {
     const script = scriptAt(frame.url, frame.scriptHash);
     if (script?.source.includes("__vite_ssr_")) return [];
     const program = script && !script.source.includes(shippedNames.setter) && parseScript(script);
@@ -76,7 +80,7 @@ export function statementsSoFar(frames: readonly ProgramFrame[]): Statement[] {
   const scopesOf = (frame: ProgramFrame): readonly FunctionScope[] => {
     paused ??= runningScopes(new Set(frames.map(({ url }) => url)));
     const inScript = paused.filter(({ url }) => url === frame.url);
-    // Of a function that is waiting, only what is around the running ones is known.
+    // V8 has no frame for a function that is awaiting. Fall back on the outer scopes of the running ones.
     const outer = inScript.flatMap(({ scopes }) =>
       scopes.filter(({ kind }) => /module|closure/.test(kind)),
     );
@@ -95,6 +99,7 @@ type Place = Pick<Statement, "node" | "around" | "isTopLevel" | "isInLoop" | "is
 
 const isLoop = ({ type }: AnyNode): boolean => /^(?:For|While|DoWhile)/.test(type);
 
+/** Lists the statements before a frame's position in each enclosing block, and in a loop also those after it. */
 function placesBefore(frame: ProgramFrame, isCalledInLoop: boolean): Place[] {
   const top = topLevel(frame);
   const nodes = frame.nodes.length < top.around.length ? top.around : frame.nodes;
@@ -111,7 +116,10 @@ function placesBefore(frame: ProgramFrame, isCalledInLoop: boolean): Place[] {
   });
 }
 
-/** A function that the module declares is taken to run from the last statement that names it. */
+/**
+ * Returns the offset up to which the module's top level has run. If the frame is inside a declared function, that
+ * is the first top-level statement that calls the function, or infinity if there is none.
+ */
 function topLevelEnd(frame: ProgramFrame, body: readonly AnyNode[], inner: AnyNode | undefined) {
   const declared = frame.nodes.find(
     (node) => node.type === "FunctionDeclaration" || node.type === "VariableDeclarator",
@@ -131,6 +139,7 @@ function topLevelEnd(frame: ProgramFrame, body: readonly AnyNode[], inner: AnyNo
   return start?.start ?? Number.POSITIVE_INFINITY;
 }
 
+/** Adds access to the current values of the variables that a statement sees. */
 function toStatement(
   frame: ProgramFrame,
   place: Place,

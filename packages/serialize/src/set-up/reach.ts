@@ -30,7 +30,9 @@ export interface ReachedUse extends Use {
   readonly values: readonly unknown[];
 }
 
+/** The constructor does the whole search. Afterwards, read the fields or ask `has` and `hasModule`. */
 export class Reach {
+  /** Every function that was reached, with its parsed code if it is the user's. */
   readonly functions = new Map<object, LiveFunction | undefined>();
   /** The uses of variables, by their ids. */
   readonly uses = new Map<string, ReachedUse[]>();
@@ -39,7 +41,10 @@ export class Reach {
   readonly packages = new Set<string>();
   /** The user's modules whose code the function uses, with their imports. */
   readonly files = new Set<string>();
-  /** Those that come with the function. A plugin that has put a function into a registry does not. */
+  /**
+   * The part of `files` that workers import along with the function. It lacks a plugin that has only put a function
+   * into a registry.
+   */
   readonly importedFiles = new Set<string>();
   /** Objects that workers get from an import, and not as a copy. */
   readonly imported = new Set<object>();

@@ -50,10 +50,10 @@ export function importSteps(
   hasSteps: boolean,
 ): SetUpStep[] {
   const byFrame = frames.map((frame) => {
-    const own = statements.filter((one) => one.frame === frame);
-    const topNodes = own.some(({ isTopLevel }) => isTopLevel) ? frame.program.body : [];
+    const frameStatements = statements.filter((one) => one.frame === frame);
+    const topNodes = frameStatements.some(({ isTopLevel }) => isTopLevel) ? frame.program.body : [];
     const hoisted = topNodes.filter(({ type }) => type === "ImportDeclaration");
-    const nodes = new Set([...hoisted, ...own.map(({ node }) => node)]);
+    const nodes = new Set([...hoisted, ...frameStatements.map(({ node }) => node)]);
     const imports = [...nodes].flatMap((node) => importsIn(node, frame.url));
     const setUps = imports.filter(
       (one) => one.isBare || setsUpWhileLoading(one.specifier, reach, frames),
@@ -149,6 +149,7 @@ interface Target {
 
 const targetsByUrl = new Map<string, readonly Target[]>();
 
+/** Lists what a module's top level may change, judging by its assignments and its calls with unused results. */
 function changedWhileLoading(url: string): Target[] {
   const path = filePath(url) ?? "";
   const text = /\.[cm]?[jt]s$/.test(path) ? orElse(() => readFileSync(path, "utf8"), "") : "";

@@ -19,6 +19,10 @@ import { type Chain, chainOf, keyOf, type Use, usesIn } from "./uses.js";
 
 type Place = Pick<Statement, "frame" | "around" | "node">;
 
+/**
+ * Returns a placeholder function that is serialized as `body`, as if that were written at the given place in the
+ * program. In `body`, `acme$` is the `stepTools` of apply-set-up.ts, and `variables` are captured values.
+ */
 function makeStep(
   { frame: { script, url }, around, node }: Place,
   body: string,
@@ -80,7 +84,7 @@ export function leftBehindError({ frame, node }: Place, reason: string): Functio
   });
 }
 
-/** Leaves out the names that compilers give to imported modules. */
+/** Quotes a statement for a message: shortened, and without the names that compilers give to imported modules. */
 const statementText = ({ frame, node }: Omit<Place, "around">): string =>
   `'${frame.script.source
     .slice(node.start, node.end)
@@ -88,10 +92,11 @@ const statementText = ({ frame, node }: Omit<Place, "around">): string =>
     .replace(/\s+/g, " ")
     .replace(/(?<=^.{60}).+/, "…")}'`;
 
+/** Matches code that gives another value each time it runs: random numbers and the current time. */
 export const varying =
   /\bMath\.random\b|\b(?:Date|performance)\.now\b|\bnew Date\b(?!\([^)])|\brandom(?:UUID|Int|Bytes)\b/;
 
-/** Writes the steps that run code of a statement again. */
+/** Builds the steps that run one statement, or code in its scope, again on workers. */
 export class Replay {
   /** The values of the variables that its steps use. */
   readonly values: unknown[] = [];
@@ -106,8 +111,8 @@ export class Replay {
   /** Returns a step that runs the statement, without the parts that these uses do not need. */
   step(needed: readonly Use[]): SetUpStep {
     const { node, frame, uses } = this.#statement;
-    const isOwn = (use: Use) => variableOf(this.#statement, use).level === "local";
-    const kept = [...needed, ...uses.filter((use) => use.kind !== "read" && isOwn(use))];
+    const isLocal = (use: Use) => variableOf(this.#statement, use).level === "local";
+    const kept = [...needed, ...uses.filter((use) => use.kind !== "read" && isLocal(use))];
     const dropped: AnyNode[] = [];
     const visit = (part: AnyNode): void => {
       const isKept = kept.some((use) => use.ancestors.includes(part));
@@ -129,8 +134,12 @@ export class Replay {
   }
 
   /** Returns a step that runs `text`. `uses` lists where that text uses the statement's variables. */
-  stepFor(text: string, uses: readonly Use[], given: Record<string, unknown> = {}): SetUpStep {
-    const variables = { ...given };
+  stepFor(
+    text: string,
+    uses: readonly Use[],
+    extraVariables: Record<string, unknown> = {},
+  ): SetUpStep {
+    const variables = { ...extraVariables };
     const body = `${this.#declarations(uses, variables, new Set())}{${text}\n}`;
     if (varying.test(body)) throw leftBehindError(this.#statement, "it would give another value");
     return makeStep(this.#statement, body, variables);

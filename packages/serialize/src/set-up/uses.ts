@@ -1,4 +1,6 @@
-// Lists what a piece of code reads, writes and calls, as paths that start at a variable. Uses only syntax.
+// Lists what a piece of code reads, writes and calls, using only syntax. The search for a program's set-up
+// (find-set-up.ts) is built on this. `usesIn` is the entry point: for `a.b.push(x)`, it returns a call with the
+// root `a` and the path `b`, `push`, and a read of `x`. The predicates at the end classify a single use.
 import { type AnyNode, childrenOf, isFunction } from "../inspect/syntax.js";
 
 /** A variable, or `this`, and the properties that follow it. */
@@ -17,6 +19,7 @@ export interface Use extends Chain {
   readonly ancestors: readonly AnyNode[];
 }
 
+/** Returns an expression as a chain, or undefined if it does not start at a variable or `this`. */
 export function chainOf(node: AnyNode | null | undefined): Chain | undefined {
   switch (node?.type) {
     case "Identifier":
@@ -139,14 +142,17 @@ export function isDiscarded({ node, ancestors }: Use): boolean {
   return false;
 }
 
-/** Whether an assignment takes nothing out of its target, as a counter that nobody reads. */
+/** Whether a use is an assignment whose value is not read, such as the statement `count++`. */
 export const onlyWrites = (use: Use): boolean =>
   use.kind === "write" &&
   !use.cut &&
   isDiscarded(use) &&
   use.ancestors.at(-1)?.type !== "ArrowFunctionExpression";
 
-/** Whether a use runs with its code. A callback is taken to run, and a function that is only defined is not. */
+/**
+ * Whether a use runs when its surrounding code does. That is assumed inside a function that is invoked at once or
+ * passed to `forEach`, `map`, `each` or `then`, but not in others. The outermost `from` ancestors are ignored.
+ */
 export function runsAtOnce({ ancestors }: Use, from = 0): boolean {
   return ancestors.every((node, at) => {
     const parent = ancestors[at - 1];

@@ -1,6 +1,8 @@
 // Serializes the buffers of a value as segments (contiguous byte ranges), and reads them back. Overlapping
 // views of one ArrayBuffer keep sharing memory, and only viewed bytes are sent. Large segments become
 // separate frames that refer to the user's memory without copying it.
+//
+// `BufferCollector` is the sender's side, and `SegmentReader` the receiver's.
 import { addTo } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { badDocument } from "./document.js";
@@ -85,6 +87,7 @@ interface Memory {
   readonly buffer: ArrayBufferLike;
   readonly offset: number;
   readonly length: number;
+  /** Whether the segment has this whole ArrayBuffer to itself. */
   readonly owned: boolean;
 }
 

@@ -1,5 +1,8 @@
 // Tracks the custom encodings that users register for classes with private state, and the identities of
 // classes sent by value. The identity ensures that a returned instance belongs to the original class.
+//
+// The first half of the file is the registry of encodings (`registerClass`). The second half keeps the identities:
+// the sender creates one with `localIdentity`, and the receiver uses `knownClass` and `cacheReceivedClass`.
 import { types } from "node:util";
 import { wrongArgument } from "@acme/protocol";
 import { serializeLimits } from "../limits.js";
@@ -109,7 +112,9 @@ const rebuiltClasses = new LruMap<string, object>(
 );
 /** Weak references, so that a class evicted from `rebuiltClasses` keeps its identity while it is still in use. */
 const liveClasses = new LruMap<string, WeakRef<object>>(serializeLimits.loadedClasses);
+/** The classes defined in this process, by identity. */
 const localClasses = new LruMap<string, WeakRef<object>>(serializeLimits.loadedClasses);
+/** The first received version of each class, by origin. A second version makes `instanceof` accept both. */
 const firstVersions = new LruMap<string, WeakRef<object>>(serializeLimits.loadedClasses);
 
 /** Returns the identity of a received class, which it keeps when forwarded. */

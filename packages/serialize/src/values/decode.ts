@@ -1,6 +1,8 @@
 // Decodes a value document. Plain arrays and objects are completed in place. Shared values are first
 // created empty and filled in later, which resolves cycles. The caller supplies the code that rebuilds
 // functions. See document.ts for the format: its nodes, its table and its segments.
+//
+// `GraphDecoder` walks the document, and `decodeSpecial` creates the value for each tag.
 import { builtinModule } from "../modules/native-import.js";
 import { FunctionShipError } from "../ship-error.js";
 import { SegmentReader } from "./buffers.js";
@@ -47,7 +49,7 @@ interface PartialValue {
 
 const notDecoded = Symbol("unmade");
 
-/** Reads one document. */
+/** Reads one document: create it and call `run`. The other methods serve the code that decodes single nodes. */
 export class GraphDecoder {
   readonly frames: readonly Uint8Array[];
   readonly options: ReadOptions;
@@ -57,6 +59,7 @@ export class GraphDecoder {
   readonly #functions: ReadonlySet<number>;
   readonly #values: unknown[];
   readonly #queue: (() => void)[] = [];
+  /** The classes being evaluated, by table index, each with the assignments that wait for it. */
   readonly #evaluating = new Map<number, ((created: unknown) => void)[]>();
 
   constructor(
@@ -93,7 +96,7 @@ export class GraphDecoder {
     return node;
   }
 
-  /** Decodes a node and passes the value to `assignItem`, later if its class is still being evaluated. */
+  /** Decodes a node and passes the value to `setValue`, later if its class is still being evaluated. */
   assign(node: DocumentNode, setValue: (value: unknown) => void): void {
     const waiters = this.#waitersFor(node);
     if (waiters === undefined) setValue(this.decode(node));

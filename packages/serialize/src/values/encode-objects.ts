@@ -1,6 +1,8 @@
 // Encodes objects other than plain arrays and objects: dates, collections, buffers, errors and class
 // instances. Rejects objects that are tied to this process. Each object becomes a node of the format in
 // document.ts.
+//
+// The entry point is `encodeExotic`, which chooses among the `encode…` functions below it.
 import { types } from "node:util";
 import { temporalType } from "@acme/runtime/values";
 import {

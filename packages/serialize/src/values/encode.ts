@@ -25,6 +25,7 @@ export interface PendingFunction {
   readonly path: readonly Step[];
 }
 
+/** An object that is nested too deeply to write inline. It is written to the table after the current walk. */
 interface Deferred {
   readonly value: object;
   readonly index: number;
@@ -58,7 +59,7 @@ const emptyList: readonly never[] = [];
 /** The number of path steps shown in a CAPTURE_SIZE error. */
 const maxPathSteps = 3;
 
-/** Builds one document. */
+/** Builds one document. Call `encode`, then have `writeFunctions` fill in the `pending` functions, then `finish`. */
 export class GraphEncoder implements ValueWalk {
   readonly buffers: BufferCollector;
   readonly refs: string[] = [];
@@ -66,6 +67,8 @@ export class GraphEncoder implements ValueWalk {
   readonly #options: WalkOptions;
   readonly #table: DocumentNode[] = [];
   readonly #functions: number[] = [];
+  // Every visited object has a slot: a position in the three arrays below. Its node is stored at `parent[key]`, and
+  // its index is that of its table entry, or -1 while the node is inline.
   readonly #slots = new Map<unknown, number>();
   readonly #parents: Container[] = [];
   readonly #keys: (string | number)[] = [];

@@ -1,5 +1,6 @@
-// Classifies objects for serialization: their built-in base type, their additional properties, and whether
-// they are tied to this process.
+// Classifies objects for the encoder and for snapshots. In order: `nativeBase` finds an object's built-in base
+// type, `liveKind` recognizes objects that are tied to this process and gives advice for them, `getConstructorCall`
+// covers those that are recreated from their settings, and `ownEntries` lists the properties to send.
 import { EventEmitter } from "node:events";
 import { Duplex, Readable } from "node:stream";
 import { types } from "node:util";

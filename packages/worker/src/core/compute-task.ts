@@ -1,5 +1,7 @@
 // Handles the scheduler's messages to compute, free, cancel and replicate tasks, in each task state.
 // Corresponds to the stimulus handlers of Dask's worker state machine.
+//
+// Each export handles one message. The main one is `computeTask`. The task states are defined in task.ts.
 import { type SchedulerToWorker, taskKey, type WireKey } from "@acme/protocol";
 import { addHolders, replaceHolders } from "./fetching.js";
 import { sendFinished, sendSeceded } from "./finish.js";
@@ -132,6 +134,7 @@ function setComputation(core: Core, task: Task, message: ComputeTask): void {
   if (message.who_has.size > 0) linkInputs(core, task, message);
 }
 
+/** Links a task to its inputs, and requests the missing ones. An input to fetch inherits the most urgent priority. */
 function linkInputs(core: Core, task: Task, message: ComputeTask): void {
   const inputs: Task[] = [];
   for (const [wire, holders] of message.who_has) {
@@ -160,6 +163,7 @@ function getAnnotation(annotations: unknown, name: string): unknown {
   return annotations instanceof Map ? annotations.get(name) : undefined;
 }
 
+/** Returns the key that groups tasks with equal needs in `state.constrained`, or null if one slot is all they need. */
 function constraintText(resources: ReadonlyMap<string, number> | null, slots: number) {
   if (slots === 1 && (resources === null || resources.size === 0)) return null;
   const needs = [...(resources ?? [])].sort(([a], [b]) => (a < b ? -1 : 1));

@@ -1,5 +1,9 @@
 // Manages the worker's relationship with the scheduler: registration, heartbeats, status, lost connections
 // and shutdown. The connections themselves are opened in shell/scheduler-link.ts.
+//
+// The `on…` functions handle events. The `check…` functions, `sendHeartbeatIfDue`, `logSchedulerLoss` and
+// `reportStatus` act when something is due. The first half of the file keeps the connection, and the second half
+// handles leaving.
 import { schedulerCloseReason, type WorkerStatus } from "@acme/protocol";
 import { exitCodes } from "../limits.js";
 import type { Link, WorkerEvent } from "./events.js";

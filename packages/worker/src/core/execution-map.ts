@@ -1,6 +1,6 @@
-// A map keyed by execution id. A `Map` with high turnover leaves old hash tables that still reference
-// deleted entries, so V8 promotes the allocations of short tasks to the old generation, where collecting
-// them is expensive.
+// A map keyed by execution id, kept in two sorted arrays. It replaces `Map` for speed: a `Map` with high turnover
+// leaves old hash tables that still reference deleted entries, so V8 promotes the allocations of short tasks to the
+// old generation, where collecting them is expensive.
 import { assert } from "@acme/protocol";
 import type { ExecutionId } from "./events.js";
 

@@ -1,5 +1,8 @@
 // Fetches values from peers, and tracks which peers hold them. Fetches are planned once per step in
 // priority order, with at most one per peer and with limits on connections and bytes.
+//
+// `planFetches` starts fetches, and `onFetchEnded` handles their outcomes. The functions that update the holders
+// follow. Last come "gathers": requests that this worker fetch certain keys and reply when it has them.
 import type { WireKey, WorkerAddress } from "@acme/protocol";
 import type { FetchId, RequestId, WorkerEvent } from "./events.js";
 import { recordTransfer, sendFinished } from "./finish.js";

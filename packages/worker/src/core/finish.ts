@@ -1,5 +1,8 @@
 // Handles the end of an execution (one attempt to run a task), depending on whether the task is still
 // wanted. Reports carry the run id from the scheduler's latest request for the task.
+//
+// The entry point is `onExecutionEnded`. The reports to the scheduler and their timings follow.
+// `onExecutionSeceded`, at the end, handles a task that gives up its slot but keeps running.
 import { assertNever, type Serialized, type WorkerToScheduler } from "@acme/protocol";
 import type { FailedOutcome, OkOutcome, Outcome, Span } from "./events.js";
 import { holdForPythonWorker } from "./only-python.js";
@@ -103,6 +106,7 @@ function requeue(core: Core, task: Task): void {
   else release(core, task);
 }
 
+/** Ends the execution of a task that was cancelled and then requested again, to be either recomputed or fetched. */
 function endResumed(core: Core, task: Task, execution: Execution, outcome: Outcome): void {
   if (task.next === "waiting") {
     release(core, task);

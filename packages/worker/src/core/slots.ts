@@ -2,6 +2,8 @@
 // slot also queues ("prefetches") a limited amount of work of known duration. Other tasks stay in the
 // worker's priority heaps, where they can be stolen. Prefetched tasks are taken back ("retracted") if they
 // could start sooner in another slot, or if the worker pauses.
+//
+// The entry point is `fillSlots`. Retraction and the answers to steal requests are at the end of the file.
 import type { WireKey } from "@acme/protocol";
 import type { SlotNumber } from "./events.js";
 import { amountTolerance, chooseGpus, noGpus } from "./gpus.js";
@@ -63,6 +65,7 @@ function hasSpilledInputs(task: Task): boolean {
   return false;
 }
 
+/** Takes a task out of its heap while its spilled inputs are read from disk. `onInputLoaded` puts it back. */
 function readInputs(core: Core, task: Task): void {
   const heap = task.state === "constrained" ? constrainedHeap(core, task) : core.state.ready;
   heap.remove(task);
@@ -177,6 +180,7 @@ function chooseSlot(core: Core, task: Task): SlotState | null {
 /** Estimates when a busy slot will finish its executions. */
 const freeAtMs = (slot: SlotState): number => (slot.executions[0]?.startedMs ?? 0) + slot.plannedMs;
 
+/** Whether a task may queue in a busy slot: the running task must be on time, and the queue within its limits. */
 function canPrefetch(core: Core, slot: SlotState, task: Task, expectedMs: number): boolean {
   const { limits } = core.state;
   const head = slot.executions[0];

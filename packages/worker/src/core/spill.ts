@@ -1,5 +1,8 @@
 // Manages memory pressure: spills the least recently used values, pauses the worker, and handles a full
 // disk. The thresholds are the same as Dask's.
+//
+// `onMemoryMeasured` takes in measurements, `planSpills` starts the writes, and `onSpillEnded` and `onLoadEnded`
+// handle the store's answers. The handling of a full disk comes last.
 import { reportStatus, rescheduleUnstarted } from "./connection.js";
 import type { WorkerEvent } from "./events.js";
 import { recordTransfer } from "./finish.js";
@@ -107,6 +110,7 @@ function spill(core: Core, task: Task): void {
   core.out.store.push({ type: "spill", key: task.key });
 }
 
+/** Evicts a value that already has a file, which needs no write. */
 function unload(core: Core, task: Task): void {
   const { state } = core;
   dropIdle(core, task);

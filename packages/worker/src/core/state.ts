@@ -1,6 +1,9 @@
 // The state of the worker core (the worker's state machine, which does no I/O), and the context passed
 // around during a step, in which the core handles one batch of events. Other code reads the state through
 // view.ts. Corresponds to WorkerState in Dask's worker state machine.
+//
+// `WorkerState` comes first, then the "story" (a log of recent task transitions), then the context `Core` and
+// helpers.
 import {
   ownKey,
   type TaskKey,
@@ -76,8 +79,10 @@ export class WorkerState {
   outOfFilesAtMs = 0;
   /** The pause reason last sent to the scheduler. */
   pauseReason: string | null = null;
+  /** The current connection to the scheduler, or null while disconnected. */
   link: Link | null = null;
   lastLink: Link = -1;
+  /** Whether the scheduler is acme's, as opposed to Dask's. */
   acme = false;
   disconnectedAtMs: number | null = null;
   /** Why the scheduler was lost, until that has been logged. */
@@ -96,6 +101,7 @@ export class WorkerState {
   readonly constrained = new Map<string, TaskHeap>();
   /** Tasks whose inputs are being read from disk; not in a heap. */
   readonly loading = new Set<Task>();
+  /** The amount of each resource that no execution holds. */
   readonly available: Map<string, number>;
   readonly erred = new Set<Task>();
   /** The end of a pretended pause (see only-python.ts), or null if there is none. */
@@ -114,6 +120,7 @@ export class WorkerState {
   /** The missing tasks that the scheduler has not been asked about yet. */
   readonly unqueried = new Set<Task>();
   refreshAtMs = 0;
+  /** The `get_data` requests of peers that are being answered. */
   readonly servings = new Map<RequestId, Serving>();
   outgoingBytes = 0;
   readonly gathers = new Map<RequestId, Gather>();
@@ -251,6 +258,9 @@ export function storyEntries(story: Story, keys?: ReadonlySet<TaskKey>): StoryEn
   return keys === undefined ? ordered : ordered.filter((entry) => keys.has(entry.key));
 }
 
+/**
+ * What every function of the core receives during a step: the state to change, and the outbox for its instructions.
+ */
 export interface Core {
   readonly state: WorkerState;
   readonly out: Outbox;
