@@ -51,8 +51,8 @@ const long = [
   "e2e/src/client/{local-setup,nested,polling,process,report,shared}.test.ts",
   "e2e/src/client/{silent-scheduler,surroundings,users-process}.test.ts",
   "e2e/src/cli/{log-and-debug,map-command,map-inputs,map-workbook,top,unread-output}.test.ts",
-  "e2e/src/dashboard/{activities,dashboard-link}.test.ts",
-  "e2e/src/map/{acme-rules,folder-troubles,golden,interrupt,memory,terminal}.test.ts",
+  "e2e/src/dashboard/dashboard-link.test.ts",
+  "e2e/src/map/{acme-rules,folder-troubles,golden,interrupt,terminal}.test.ts",
   "e2e/src/map/{call-needs,call-requests,detach,packed,stopped-calls,task-context,usage}.test.ts",
   "e2e/src/docs/{pages,readme}.test.ts",
   "e2e/src/resilience/{kill,shared-file-systems}.test.ts",
@@ -67,7 +67,6 @@ const long = [
   "e2e/src/cli/connect.test.ts",
   "e2e/src/dashboard/{frames,page,page-calls}.test.ts",
   "e2e/src/map/report-{arrays,causes,filter,page}.test.ts",
-  "e2e/src/functions/newest-node.test.ts",
 ];
 
 /** The same of one package. */
@@ -98,9 +97,11 @@ const speed = [
 const soak = [
   "e2e/src/resilience/{busy-loop,gigabytes,much-data,open-files,service,ten-kills}.test.ts",
   "e2e/src/python/{conformance,crossing,module-edits}.test.ts",
-  "e2e/src/rerun/{array-samples,javascript-edits,studies}.test.ts",
+  "e2e/src/rerun/{array-samples,histories,javascript-edits,studies}.test.ts",
+  "e2e/src/dashboard/activities.test.ts",
+  "e2e/src/functions/newest-node.test.ts",
   "e2e/src/client/{forgotten-futures,no-idle-slots}.test.ts",
-  "e2e/src/map/{chaos,large-report,many-calls,million-rows,packed-many,report-search}.test.ts",
+  "e2e/src/map/{chaos,large-report,many-calls,memory,million-rows,packed-many,report-search}.test.ts",
 ];
 
 /** What everybody does on SLURM, and one try of each other batch system. */

@@ -63,13 +63,17 @@ export class AttemptLines {
     const { activity, process } = attempt;
     if (activity !== undefined) process?.add(activity);
     const gaps = [...(process?.gaps ?? activity?.gaps ?? [])];
-    const ownEntries = activity === undefined ? [] : [...activity.used, ...this.#namedSizes(activity)];
+    const ownEntries =
+      activity === undefined ? [] : [...activity.used, ...this.#namedSizes(activity)];
     // If a call fails right after finding a file absent, later calls of the process do not inherit that absence.
     const last = ownEntries.findLast(([kind]) => kind === "path" || kind === "file");
     const cacheable =
-      state === "failed" && last?.[2] === "absent" ? ownEntries.filter((one) => one !== last) : ownEntries;
+      state === "failed" && last?.[2] === "absent"
+        ? ownEntries.filter((one) => one !== last)
+        : ownEntries;
     const used = [
-      ...(process?.persistent.addCall(cacheable, this.#call.callArgs, attempt.caches) ?? ownEntries),
+      ...(process?.persistent.addCall(cacheable, this.#call.callArgs, attempt.caches) ??
+        ownEntries),
     ];
     const outputs = [
       ...(activity?.outputs ?? []),

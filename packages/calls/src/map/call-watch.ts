@@ -163,7 +163,13 @@ export class CallWatch implements CallFiles {
     const activity = session.activityOf(records, (path) => isModule(path) || logs.has(path));
     const stale = this.#staleOutputsUsed(activity, watched);
     const declaresOutputs = this.#call.makes.length > 0;
-    return { activity, process: watched, stale, shownStale: this.#displayPaths(stale), declaresOutputs };
+    return {
+      activity,
+      process: watched,
+      stale,
+      shownStale: this.#displayPaths(stale),
+      declaresOutputs,
+    };
   }
 
   start(python?: object): void {

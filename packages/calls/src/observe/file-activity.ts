@@ -334,7 +334,10 @@ class ActivityBuilder {
     return [...this.#runReads].flatMap(([text, state]): Dependency[] => {
       const { folder, name } = parseRead(text);
       const container = `${folder}/${name}.h5`;
-      const isInput = this.#isTracked(container) && !this.#isWrittenByCall(container) && !this.#isWrittenByCall(folder);
+      const isInput =
+        this.#isTracked(container) &&
+        !this.#isWrittenByCall(container) &&
+        !this.#isWrittenByCall(folder);
       return isInput ? [["result", text, state]] : [];
     });
   }

@@ -67,7 +67,8 @@ export class Packages {
     if (found === undefined || found.isUsers) return;
     const asker = parent === undefined ? undefined : this.ownerOf(parent);
     // The parent may have been loaded before the hooks were installed.
-    if (asker === "acme" || asker === "borrowed") this.#addAcmeDependencies(this.#packageOf(parent as string));
+    if (asker === "acme" || asker === "borrowed")
+      this.#addAcmeDependencies(this.#packageOf(parent as string));
     const isAsked = asker === "user" || asker === "package" || this.#usersNames.has(found.name);
     // acme imports tsx as the user's module would.
     const isAlwaysOwn = found.name === "tsx" || found.name.startsWith("@acme/");

@@ -190,7 +190,9 @@ export class UserFiles {
     const place = this.#placeOf(path);
     if (place !== "user" || !isExecuted) return place === "installed";
     return (
-      this.#searchPath.includes(`${dirname(path)}/`) && !this.#isInProject(path) && isOwnedByAnotherUser(path)
+      this.#searchPath.includes(`${dirname(path)}/`) &&
+      !this.#isInProject(path) &&
+      isOwnedByAnotherUser(path)
     );
   }
 

@@ -15,13 +15,16 @@ let lastQueryMs = Number.NEGATIVE_INFINITY;
 export async function jobTime(
   maxAgeMs: number = startLimits.jobTimeMs,
 ): Promise<JobTime | undefined> {
-  if (process.env.SLURM_JOB_ID === undefined || Date.now() - lastQueryMs < maxAgeMs) return cachedTime;
+  if (process.env.SLURM_JOB_ID === undefined || Date.now() - lastQueryMs < maxAgeMs)
+    return cachedTime;
   lastQueryMs = Date.now();
   const answer = await queryJobTime();
   if (answer === undefined) lastQueryMs -= startLimits.jobTimeMs - startLimits.silentMs;
   else {
     const { limitMs, remainingMs } = answer;
-    cachedTime = Number.isFinite(limitMs) ? { limitMs, endMs: Date.now() + remainingMs } : undefined;
+    cachedTime = Number.isFinite(limitMs)
+      ? { limitMs, endMs: Date.now() + remainingMs }
+      : undefined;
   }
   return cachedTime;
 }
