@@ -1,4 +1,6 @@
-// Converts a program's exit status and output into the result of its call, or into an error with advice.
+// Interprets how a program has ended. `readResult` checks its exit status, `readOutput` parses what it printed,
+// and `startError` explains why it could not start. The types of a command (`CommandSpec`) and of one of its
+// calls (`ProgramCall`) are at the end.
 
 import { existsSync } from "node:fs";
 import type { Wording } from "@acme/runtime/text";

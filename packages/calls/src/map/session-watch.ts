@@ -1,6 +1,7 @@
-// Workers record what calls use and write, as lines in the run folder. `SessionWatch` buffers and writes these
-// lines for one worker thread and one session (a start or resume of a run); `sessionWatch` returns the instance.
-// What many calls have in common is written once. The lines reach the disk before the results do.
+// Records what calls depend on, so that a later run can tell which results are outdated. Each worker thread has
+// one `SessionWatch` per session (a start or resume of a run), which `sessionWatch` returns. It turns raw file
+// accesses into dependencies (`activityOf`), notices calls that overwrite each other's files (`disturbanceOf`),
+// stores what many calls share only once (`new…Entry`, `toLists`), and writes it all before the results (`flush`).
 
 import { hash, randomUUID } from "node:crypto";
 import { readFileSync, realpathSync } from "node:fs";

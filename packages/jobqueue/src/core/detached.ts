@@ -1,16 +1,16 @@
-// Extra rules for the jobs of a detached run, which must recover from problems without the user:
+// A detached run is a map that continues without the user's process. Its coordinator is the process that
+// runs the scheduler and sends the calls, often inside one of the jobs. A slot is our record of one job.
 //
-// - Unless another job is pending, a standby job waits in the queue for the coordinator's job to end.
-// - Failed submissions are retried with backoff.
-// - Replacing jobs is limited by rounds. Each job has a mark with its round and the number of calls that
-//   had ended when it was submitted. If no call has ended since, its replacement is in the next round.
+// Such a run must recover from problems without the user, so its jobs follow extra rules:
+// - Unless another job is pending, a standby job waits for the coordinator's job to end (`lacksStandby`).
+// - Failed submissions are retried with backoff (`retryLater`), and `reportDemand` says what blocks them.
+// - Jobs that finish no call are replaced ever later, in rounds (`nextMark`). Each job has a mark with its round
+//   and the number of calls that had ended when it was submitted. If no call has ended since, its
+//   replacement is in the next round.
 //
 // For example, a job in round 1 fails before any further call ends. Its replacement is in round 2, and is
 // submitted at least 15 s after the failed job was (`roundPausesMs[1]`). Once a call ends, rounds restart
 // at 0.
-//
-// A detached run is a map that continues without the user's process. Its coordinator is the process that
-// runs the scheduler and sends the calls, often inside one of the jobs. A slot is our record of one job.
 import type { JobDemand, SubmitObstacle } from "@acme/client";
 import type { JobMark, SubmitFailure } from "./outbox.js";
 import { recordQuotaFull } from "./quota.js";
@@ -146,6 +146,7 @@ export function recordEndedJob({ state }: StepContext, slot: Slot, endText: stri
   detached.lastEnd = endText;
 }
 
+/** Records that the batch system has accepted a submission. */
 export function recordAccepted(detached: DetachedState): void {
   detached.obstacle = null;
   detached.refusals = 0;

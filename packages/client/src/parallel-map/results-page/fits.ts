@@ -1,6 +1,6 @@
-// In a scikit-learn cross-validation or search, each call fits a model on one fold. `readFits` adapts the table of
-// such a run for the HTML report. It numbers the folds and candidates, and marks a fit as failed if scikit-learn
-// has caught its error and returned a score instead.
+// In a scikit-learn cross-validation or search, each call fits a model on one fold. `areFits` recognizes such a run,
+// and `readFits` adapts its table for the HTML report. It numbers the folds and candidates, and marks a fit as
+// failed if scikit-learn has caught its error and returned a score instead.
 import type { Cell, PageColumn } from "@acme/protocol/dashboard";
 import type { OpenTable } from "@acme/runs";
 import { shortenMiddle } from "@acme/runtime/text";
@@ -14,7 +14,7 @@ export type Sources = Pick<OpenTable["table"], "inputSources" | "resultSources">
 
 export interface Fits {
   readonly table: PageTable;
-  /** By row. */
+  /** The tracebacks of the failed fits, by row. */
   readonly tracebacks: ReadonlyMap<number, string>;
   readonly search: SearchColumns | undefined;
 }

@@ -1,7 +1,7 @@
 // Manages a run folder during one session (a start or resume): `open` the run, `accept` its plan (which results to
 // keep and which calls to run), `begin`, record the outcomes, and `close`. Each call's outcome is recorded once in
 // the journal. The container (the HDF5 file with all results), `failures.json` and `provenance.json` are derived
-// from those outcomes.
+// from those outcomes. In place of `close`, `handOver` passes the run to a coordinator, and `discard` undoes `open`.
 
 import { existsSync } from "node:fs";
 import type { CallJob } from "@acme/calls";
