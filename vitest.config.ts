@@ -47,16 +47,15 @@ const unit = {
 /** Thorough rather than quick: many programs, many histories, other surroundings, real timeouts. */
 const long = [
   "e2e/src/{cluster-processes,fuzz,memory,packaging,reference,rerun,sim}/**/*.test.ts",
-  "e2e/src/client/{large-maps,new-scheduler}.test.ts",
+  "e2e/src/client/large-maps.test.ts",
   "e2e/src/client/{local-setup,nested,polling,process,report,shared}.test.ts",
   "e2e/src/client/{silent-scheduler,surroundings,users-process}.test.ts",
   "e2e/src/cli/{log-and-debug,map-command,map-inputs,map-workbook,top,unread-output}.test.ts",
-  "e2e/src/dashboard/dashboard-link.test.ts",
   "e2e/src/map/{acme-rules,folder-troubles,golden,interrupt,terminal}.test.ts",
   "e2e/src/map/{call-needs,call-requests,detach,packed,stopped-calls,task-context,usage}.test.ts",
   "e2e/src/docs/{pages,readme}.test.ts",
   "e2e/src/resilience/{kill,shared-file-systems}.test.ts",
-  "e2e/src/resilience/{full-run-disk,full-spill-disk,scheduler-killed,shared-pages}.test.ts",
+  "e2e/src/resilience/{full-run-disk,full-spill-disk,shared-pages}.test.ts",
   "e2e/src/security/{commands,secrets}.test.ts",
   "e2e/src/code-rules/linters.test.ts",
   "examples/*/src/*.test.ts",
@@ -64,9 +63,8 @@ const long = [
   "e2e/src/{mpi,python,spark}/**/*.test.ts",
   "e2e/src/{cli,security}/python.test.ts",
   "e2e/src/backend/contract.test.ts",
-  "e2e/src/cli/connect.test.ts",
   "e2e/src/dashboard/{frames,page,page-calls}.test.ts",
-  "e2e/src/map/report-{arrays,causes,filter,page}.test.ts",
+  "e2e/src/map/report-{arrays,causes,filter}.test.ts",
 ];
 
 /** The same of one package. */
@@ -96,12 +94,17 @@ const speed = [
 /** Gigabytes of data, minutes of kills or of load, and repeats. CI has smaller tests of the same features. */
 const soak = [
   "e2e/src/resilience/{busy-loop,gigabytes,much-data,open-files,service,ten-kills}.test.ts",
-  "e2e/src/python/{conformance,crossing,module-edits}.test.ts",
+  "e2e/src/resilience/scheduler-killed.test.ts",
+  "e2e/src/python/{conformance,crossing,module-edits,own-workers}.test.ts",
   "e2e/src/rerun/{array-samples,histories,javascript-edits,studies}.test.ts",
-  "e2e/src/dashboard/activities.test.ts",
+  "e2e/src/dashboard/{activities,dashboard-link}.test.ts",
   "e2e/src/functions/newest-node.test.ts",
-  "e2e/src/client/{forgotten-futures,no-idle-slots}.test.ts",
-  "e2e/src/map/{chaos,large-report,many-calls,memory,million-rows,packed-many,report-search}.test.ts",
+  "e2e/src/client/{forgotten-futures,new-scheduler,no-idle-slots}.test.ts",
+  "e2e/src/map/{chaos,large-report,many-calls,memory,million-rows,packed-many}.test.ts",
+  "e2e/src/map/report-{page,search}.test.ts",
+  "e2e/src/fuzz/fuzz.test.ts",
+  "e2e/src/cli/connect.test.ts",
+  "e2e/src/rerun/{array-indices,earlier-versions}.test.ts",
 ];
 
 /** What everybody does on SLURM, and one try of each other batch system. */
