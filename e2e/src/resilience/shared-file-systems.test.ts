@@ -81,7 +81,8 @@ def fit(n):
     os.system(f"echo {n} > scratch.txt")
     return {"value": int(open("scratch.txt").read()) * int(open("factor.txt").read())}`;
   project.write({ "fit.py": source, "factor.txt": "2" });
-  const map = ["map", "fit.py#fit", "-i", "0:8", "-o", "out"];
+  // With two workers, one call may overwrite the scratch file of another, which rightly fails it.
+  const map = ["map", "fit.py#fit", "-i", "0:8", "-o", "out", "-w", "1"];
   await project.succeeds(...map);
   expect(await project.plan(...map)).toMatchObject({ kept: 8 });
   project.write({ "factor.txt": "3" });
