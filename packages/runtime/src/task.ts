@@ -12,11 +12,19 @@ export interface ClusterAccess {
   readonly security?: { readonly [pem in "ca" | "cert" | "key"]?: string | undefined } | undefined;
 }
 
+/** A slot that runs in the thread of its map. It is the same object for all tasks of its executor. */
+export interface SharedThreadSlot {
+  /** Takes the place of `process.env`, for the processes that the slot starts. */
+  readonly env: NodeJS.ProcessEnv;
+}
+
 /** The interface that an executor provides to a running task. Tasks run on MPI ranks lack the optional members. */
 export interface RunningTask {
   readonly key: string;
   /** Empty if the worker has no address yet. */
   readonly workerAddress: string;
+  /** Present if the task shares its thread with other slots, and so cannot use the thread's state. */
+  readonly slot?: SharedThreadSlot;
   /** The worker's memory per slot. */
   readonly slotBytes?: number;
   /** The GPUs reserved for the task, if it requested any, named as in `CUDA_VISIBLE_DEVICES`. */
@@ -74,6 +82,19 @@ const globalSlots = globalThis as {
 
 /** Returns the current task, or undefined outside a task. */
 export const runningTask = (): RunningTask | undefined => globalSlots[taskKey];
+
+/** Returns the environment variables of the current slot, which its child processes inherit. */
+export const slotEnv = (): NodeJS.ProcessEnv => runningTask()?.slot?.env ?? process.env;
+
+/** Returns a getter for state that each slot has once. Outside a task, the state is that of the thread. */
+export function perSlot<T>(create: () => T): () => T {
+  const states = new WeakMap<object, T>();
+  return () => {
+    const owner = runningTask()?.slot ?? states;
+    if (!states.has(owner)) states.set(owner, create());
+    return states.get(owner) as T;
+  };
+}
 
 /** Called by executors to install the getter behind {@link runningTask} in this thread. */
 export function provideRunningTask(get: () => RunningTask | undefined): void {
