@@ -197,9 +197,10 @@ export class CurrentCall implements ProgramContext {
 
 let isCaptured = false;
 
-/** In an executor, redirects each call's output to its log. Output in the user's own process is left alone. */
+/** In an executor, redirects each call's output to its log. Output in the map's own thread is left alone. */
 function captureOnce(): void {
-  if (isCaptured || runningTask() === undefined) return;
+  const task = isCaptured ? undefined : runningTask();
+  if (task === undefined || task.slot !== undefined) return;
   isCaptured = true;
   captureOutput((data) => {
     const call = callStorage<CurrentCall>().getStore();

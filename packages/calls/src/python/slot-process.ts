@@ -5,7 +5,7 @@
 import { existsSync } from "node:fs";
 import { CallProcess, type HeldArrays, PythonException } from "@acme/python";
 import { onAbort, standardError } from "@acme/runtime";
-import { runningTask } from "@acme/runtime/task";
+import { runningTask, slotEnv } from "@acme/runtime/task";
 import { callVariablesText } from "../call-variables.js";
 import { programLimits } from "../command/command-errors.js";
 import { GroupGuard, ProcessGroup } from "../command/process-group.js";
@@ -86,7 +86,7 @@ export class SlotProcess {
     const isInUserProcess = runningTask() === undefined;
     const folder = existsSync(spec.cwd) ? spec.cwd : process.cwd();
     const env = {
-      ...process.env,
+      ...slotEnv(),
       PYTHONUNBUFFERED: "1",
       ACME_GUARD: this.#guard.begin(this.#graceMs),
     };

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { syncFolder, writeError } from "@acme/hdf5";
 import { cleanUpSync, makeSubfolder, statNow } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
+import { perSlot } from "@acme/runtime/task";
 import { packLimits, storageLimits } from "../limits.js";
 import { encodeHead, packFile, type RecordHead } from "./pack-format.js";
 
@@ -175,14 +176,15 @@ export class PackWriter {
   }
 }
 
-/** This thread's writers, with the most recently used last. */
-const writers = new Map<string, PackWriter>();
+/** This slot's writers, with the most recently used last. */
+const slotWriters = perSlot(() => new Map<string, PackWriter>());
 
-/** Returns the writer that all tasks of a revision share on this thread, so that no older pack grows any more. */
+/** Returns the writer that all tasks of a revision share in this slot, so that no older pack grows any more. */
 export function threadWriter(
   location: PackFolder & { readonly revision?: number | undefined },
 ): PackWriter {
   const key = `${location.runId} ${location.revision} ${location.folder}`;
+  const writers = slotWriters();
   const writer = writers.get(key) ?? new PackWriter(location);
   writers.delete(key);
   writers.set(key, writer);
