@@ -18,6 +18,7 @@ it("gives each call a copy of the notebook's state", { timeout: 300_000 }, (cont
     pythonFor(context),
     "test_context",
     "test_language",
+    "test_stateless",
     "test_stored_values",
     "test_surroundings",
     "test_table",

@@ -3,7 +3,7 @@
 The archive is one graph of objects in three layers, each of which may refer to those above it:
 
     process   the set-up and the initializer                read once in each process
-    shared    the function, and the arguments of all calls  read anew for each call
+    shared    the function, and the arguments of all calls  read anew, unless it has no state
     values    the arguments of one call                     read anew for each call
 
 Reading them also fills ``__main__``. ``docs/reference/serve.md`` describes the format.
@@ -16,6 +16,7 @@ from __future__ import annotations
 import ast
 import binascii
 import contextlib
+import functools
 import gc
 import importlib.machinery
 import io
@@ -25,15 +26,19 @@ import marshal
 import mmap
 import os
 import pickle
+import re
 import sys
 import types
 import weakref
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import IO, Any
 
-from _acme.kernel import set_up
+from _acme.kernel import set_up, stateless
 from _acme.observing import context_reads
 from _acme.randomness import generators
+
+#: The literals that need no parser: an integer, a float, and a string without escapes.
+_SIMPLE_LITERAL = re.compile(r"(-?[0-9]+)|(-?[0-9]+\.[0-9]+)|'([^'\\]*)'")
 
 
 class Entries:
@@ -64,7 +69,7 @@ class Entries:
         self._last, self._used = self._used, {}
         # Collect garbage, since reference cycles could keep the previous call's memory-mapped
         # files, and their modified pages, alive.
-        for generation in (1, 2):
+        for generation in (1, 2) if self.maps else ():
             if any(one() is not None for one in self.maps):
                 gc.collect(generation)
         self.maps.clear()
@@ -112,11 +117,16 @@ class _Layer(pickle.Unpickler):
         super().__init__(file, buffers=[entries.buffer(x) for x in json.loads(file.readline())])
         self._above = above
         self._objects: dict[int, Any] | None = None
+        #: What the pickle has looked up by name, each after its module's name.
+        self.imported: list[tuple[str, Any]] = []
+        self.codes: list[types.CodeType] = []
         self.value = self.load()
 
     def find_class(self, module: str, name: str) -> Any:
         found = super().find_class(module, name)
-        return context_reads.load_code if found is marshal.loads else found
+        self.imported.append((module, found))
+        # A bound method in the memo would be a reference cycle, which keeps the arguments alive.
+        return functools.partial(_load_code, self.codes) if found is marshal.loads else found
 
     def persistent_load(self, reference: tuple[int, int]) -> Any:
         number, position = reference
@@ -124,6 +134,11 @@ class _Layer(pickle.Unpickler):
         if layer._objects is None:
             layer._objects = layer.memo.copy()
         return layer._objects[position]
+
+
+def _load_code(codes: list[types.CodeType], data: bytes) -> types.CodeType:
+    codes.append(context_reads.load_code(data))
+    return codes[-1]
 
 
 class Archive:
@@ -137,6 +152,10 @@ class Archive:
         self.generators: Sequence[tuple[Any, ...]] = ()
         #: The variables of ``__main__`` after the initializer.
         self.variables: dict[str, Any] = {}
+        #: The pickle of the layer ``shared`` that was last examined for state.
+        self._examined = b""
+        #: That layer, as long as it can serve further calls.
+        self._kept: tuple[_Layer, stateless.Snapshot] | None = None
         self._add_sources()
 
     def _add_sources(self) -> None:
@@ -160,40 +179,63 @@ class Archive:
                 if initializer is not None:
                     initializer(*args)
         self.variables = dict(vars(self._main))
+        lasting = [*self.variables.values(), *self._process.memo.copy().values()]
+        self._lasting = {id(one): one for one in lasting}
 
     def load(
         self, references: Mapping[str, str], carried: Mapping[str, Any] | None = None
     ) -> tuple[Any, dict[str, Any]]:
-        """Returns fresh copies of the function and of its arguments, by name."""
-        identity = references
-        references = {k: one for k, one in references.items() if k != generators.REPEAT}
+        """Returns the function and its arguments by name, untouched by any earlier call."""
+        identity, references = references, dict(references)
+        references.pop(generators.REPEAT, None)
         if not self._has_layers:
             self.entries.begin_call({})
             function = _Layer(self.entries, "function").value
             return function, {name: self._value(one, ()) for name, one in references.items()}
-        scope = vars(self._main)
-        for name in reversed([one for one in scope if one not in self.variables]):
-            del scope[name]
-        scope.update(self.variables)
-        self.entries.begin_call(carried or {})
-        if carried and "sources" in self.entries:
-            self._add_sources()
-        shared = _Layer(self.entries, "shared", [self._process])
+        shared = self._begin_call(carried or {})
         self.generators = shared.value.get("generators", ())
         for _, generator, root, _ in self.generators:
             if root is not None:
                 generators.start_stream(generator, root, generators.call_key(identity))
         layers = [self._process, shared]
         function, values = shared.value["function"], shared.value["arguments"]
-        linked = linked_entry({k: one for k, one in references.items() if k not in values})
-        if linked in self.entries:
-            values.update(_Layer(self.entries, linked, layers).value)
+        stored = {k: one for k, one in references.items() if one[0] == "#" and k not in values}
+        if stored and (linked := linked_entry(stored)) in self.entries:
+            values = {**values, **_Layer(self.entries, linked, layers).value}
         # Archives of 0.5.0 do not have the order of the keywords.
-        names = [name for name in shared.value.get("order", references) if name in references]
         return function, {
             name: values[name] if name in values else self._value(references[name], layers)
-            for name in names
+            for name in shared.value.get("order", references)
+            if name in references
         }
+
+    def _begin_call(self, carried: Mapping[str, Any]) -> _Layer:
+        """Returns the layer ``shared`` for the next call, and gives ``__main__`` its variables."""
+        if self._kept is None or not self._kept[1].is_intact():
+            self._drop_shared()
+        self.entries.begin_call(carried)
+        if carried and "sources" in self.entries:
+            self._add_sources()
+        data = self.entries.read("shared")
+        if self._kept is not None:
+            if data == self._examined:
+                for code in self._kept[0].codes:
+                    context_reads.note_code(code)
+                return self._kept[0]
+            self._drop_shared()
+        shared = _Layer(self.entries, "shared", [self._process])
+        if data != self._examined:
+            self._examined = data
+            snapshot = stateless.snapshot_of(_members(shared.value), shared.imported, self._lasting)
+            self._kept = (shared, snapshot) if snapshot else None
+        return shared
+
+    def _drop_shared(self) -> None:
+        self._kept = None
+        scope = vars(self._main)
+        for name in reversed([one for one in scope if one not in self.variables]):
+            del scope[name]
+        scope.update(self.variables)
 
     def _value(self, reference: str, layers: Sequence[_Layer]) -> Any:
         """Returns the argument for a reference: ``#`` and an entry's name, ``=`` and a literal, or
@@ -203,11 +245,24 @@ class Archive:
         if kind == "#":
             return _Layer(self.entries, text, layers).value
         if kind == "=":
-            return ast.literal_eval(text)
+            return _literal(text)
         import numpy
 
         dtype, _, digits = text.partition(" ")
         return numpy.frombuffer(bytes.fromhex(digits), dtype)[0]
+
+
+def _members(shared: dict[str, Any]) -> Iterator[Any]:
+    """Yields the objects of the layer ``shared``, without the lists and dicts that hold them."""
+    for part in shared.values():
+        yield from part.values() if type(part) is dict else part if type(part) is list else [part]
+
+
+def _literal(text: str) -> Any:
+    simple = _SIMPLE_LITERAL.fullmatch(text)
+    if simple is None:
+        return ast.literal_eval(text)
+    return int(text) if simple[1] else float(text) if simple[2] else simple[3]
 
 
 def linked_entry(references: Mapping[str, str]) -> str:

@@ -24,13 +24,14 @@ def sending() -> Iterator[None]:
     try:
         yield
     except BaseException as error:
-        if "__acme_pickle__" not in vars(error):
-            _attach_pickle(error)
+        attach_pickle(error)
         raise
 
 
-def _attach_pickle(error: BaseException) -> None:
+def attach_pickle(error: BaseException) -> None:
     """Stores the pickled exception and its traceback text in the attribute ``__acme_pickle__``."""
+    if "__acme_pickle__" in vars(error):
+        return
     text = ""
     # A long chain of causes can exceed the recursion limit.
     with contextlib.suppress(Exception):

@@ -28,7 +28,7 @@ CARRIED = "(carried)"
 
 
 class Function:
-    """Unpickles the function and arguments for each call, so calls cannot affect each other."""
+    """Gives each call its own function and arguments, so calls cannot affect each other."""
 
     def __init__(self, spec: dict[str, Any], streams: Streams, setting_up: Any) -> None:
         self._streams, self._setting_up = streams, setting_up
@@ -82,12 +82,17 @@ class Function:
 
     def call(self, references: Mapping[str, str]) -> Any:
         function = source.Function(None, {"name": self._name})
-        with exceptions.sending() if self._carried else contextlib.nullcontext():
+        try:
             function._found, keywords = self._archive.load(references, self._carried)
-            self._streams.add_copies(self._archive.generators)
+            if self._archive.generators:
+                self._streams.add_copies(self._archive.generators)
             pools.current_call = self._spec, dict(references), self._carried
             args = [keywords.pop(name) for name in (self._carried or self._spec)["positional"]]
             return function.call(*args, **keywords)
+        except BaseException as error:
+            if self._carried:
+                exceptions.attach_pickle(error)
+            raise
 
     def advice(self, error: BaseException) -> list[str]:
         """Explains an error that the same call would probably not raise in the kernel."""

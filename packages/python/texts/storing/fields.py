@@ -41,7 +41,8 @@ FRAME_SEARCH_MAX = 10_000
 EXACT_INTEGERS = 2**53
 #: The placeholder for a value that cannot be a column.
 OTHER = ...
-_SCALARS = frozenset({type(None), bool, int, float, str})
+_NUMBERS = frozenset({bool, int, float})
+_SCALARS = _NUMBERS | {type(None), str}
 
 
 def with_fields(
@@ -171,7 +172,7 @@ class _Frames:
     def _of(self, value: Any, path: list[str], is_readable: bool) -> list[list[Any]]:
         """``is_readable`` says that only dicts lead to the value, so that the client finds it."""
         place = path or ["result_0"]
-        if (frame := self._frame_of(value)) is not None:
+        if type(value) not in _SCALARS and (frame := self._frame_of(value)) is not None:
             self._count += 1
             return [[place, "frame", frame]]
         as_it_is = [] if is_readable else [[place, "value", value]]
@@ -263,6 +264,8 @@ def _note(value: Any, is_outlined: bool) -> tuple[str, Any] | None:
 
 def _converted(value: Any) -> Any:
     """Converts a scalar to None, a number or a string. Returns ``OTHER`` if that is impossible."""
+    if type(value) in _NUMBERS:
+        return value
     kind = type(value).__name__
     if kind in ("NAType", "NaTType", "MaskedConstant"):
         return None
@@ -314,6 +317,8 @@ class _Outline:
 
 def entries_of(value: Any, is_whole: bool) -> dict[str, Any] | None:
     """Returns a record's fields by name, or None if the value is not a record."""
+    if type(value) in _SCALARS:
+        return None
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {one.name: getattr(value, one.name, None) for one in dataclasses.fields(value)}
     if isinstance(value, types.SimpleNamespace):
@@ -352,6 +357,8 @@ def field_name(label: Any) -> str:
 
 def _single(value: Any) -> Any:
     """Converts a scalar to a built-in type that is readable without NumPy, or to ``OTHER``."""
+    if type(value) in _NUMBERS:
+        return value
     numpy: Any = sys.modules.get("numpy")
     if numpy and isinstance(value, (numpy.generic, numpy.ndarray)):
         is_plain = isinstance(value, numpy.generic) or type(value) is numpy.ndarray

@@ -15,6 +15,7 @@ import itertools
 import json
 import math
 import numbers
+import sys
 from collections.abc import Callable
 from typing import Any
 
@@ -25,6 +26,8 @@ RECIPE_BYTES = 16_384
 COLUMNS_MAX = 1500
 #: Floats represent every integer up to this exactly.
 EXACT_INTEGERS = 2**53
+#: The most layouts of results that are remembered.
+LAYOUTS_MAX = 256
 
 
 class Results:
@@ -36,17 +39,34 @@ class Results:
         self._dumps = dumps
         self._rules = rules
         self._rank = rank
+        #: The Python types and the kind of earlier results, by ``_layout_of``.
+        self._known: dict[Any, tuple[dict[str, Any], str]] = {}
 
     def stored(self, value: Any, form: str) -> tuple[str, Any]:
         """Like ``results.stored``, but with the original ACME's rule for what is a dataset."""
         if form == "nothing":
             return "value", None
-        if form in ("datasets", "stacked"):
+        is_object = self._rank is None and (value is None or type(value) is dict)
+        if form in ("datasets", "stacked") and not is_object:
             try:
-                return "typed", self._typed(value)
+                return "typed", self._typed_like_earlier(value)
             except self._rules.Unstorable:
                 pass
         return "value" if form == "bytes" else "pickle", self._dumps(value)
+
+    def _typed_like_earlier(self, value: Any) -> list[Any]:
+        """Like ``_typed``, which takes longer than a short call, but once for each layout."""
+        layout = _layout_of(value) if self._rank is None else None
+        if layout not in self._known:
+            typed = self._typed(value)
+            if layout is not None and len(self._known) < LAYOUTS_MAX:
+                self._known[layout] = dict(typed[0]), typed[3]
+            return typed
+        types, original = self._known[layout]
+        if original in ("list", "tuple"):
+            return [dict(types), [], list(value), original]
+        dataset = sys.modules["numpy"].asarray([value] if original == "scalar" else value)
+        return [dict(types), [], [dataset], original]
 
     def _typed(self, value: Any) -> list[Any]:
         """Returns a result's Python types, member names, datasets and kind, or raises Unstorable.
@@ -148,6 +168,35 @@ class Results:
         except (TypeError, ValueError):
             pass
         raise self._rules.Unstorable
+
+
+def _layout_of(value: Any) -> Any:
+    """Returns all that a result's recipe depends on, if it is plain text, a number, an array of
+    numbers, or a flat list or tuple of one of the last two. Returns None for any other result.
+    """
+    kind = type(value)
+    if kind is str:
+        return kind if value.isprintable() else None
+    if kind is not tuple and kind is not list:
+        return _number_type(value) or _array_type(value)
+    if not 0 < len(value) <= COLUMNS_MAX:
+        return None
+    members = tuple(map(_number_type if _number_type(value[0]) else _array_type, value))
+    # A recipe keeps the identity of an array that is listed twice.
+    is_repeated = type(members[0]) is tuple and len(set(map(id, value))) < len(value)
+    return None if None in members or is_repeated else (kind, members)
+
+
+def _number_type(value: Any) -> type | None:
+    kind = type(value)
+    if kind is float or kind is bool or (kind is int and abs(value) <= EXACT_INTEGERS):
+        return kind
+    return kind if kind is getattr(sys.modules.get("numpy"), "float64", None) else None
+
+
+def _array_type(value: Any) -> tuple[str, tuple[int, ...]] | None:
+    is_array = type(value) is getattr(sys.modules.get("numpy"), "ndarray", None)
+    return (value.dtype.str, value.shape) if is_array and value.dtype.kind in "biufc" else None
 
 
 def _kind_of(value: Any) -> str:
