@@ -59,3 +59,33 @@ itInSoak("stops and resumes without room for a packed run's container", async (c
   const tidied = await acme.run("results", out, "--tidy");
   expect(tidied.stderr).toMatch(/^acme: not enough disk space .* needs room for all results$/);
 });
+
+itInSoak("a call that lacks space gets that of the container's early copy", async (context) => {
+  await using disk = await SmallDisk.make(context, "40m");
+  const cwd = mkdtempSync(join(tmpdir(), "acme-full-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+  const acme = new AcmeCommand(cwd, { ACME_HOME: join(cwd, "home") });
+  // The last call needs a scratch file that fits only beside one copy of the other results.
+  const scratching = `
+import { appendFileSync, existsSync, rmSync, statfsSync, writeFileSync } from "node:fs";
+export async function f(x) {
+  const disk = ${JSON.stringify(disk.path)};
+  const freeBytes = () => statfsSync(disk).bavail * statfsSync(disk).bsize;
+  appendFileSync("began", x + "\\n");
+  if (x === 3) {
+    while (freeBytes() > 30e6 && !existsSync("waited")) await new Promise((go) => setTimeout(go, 20));
+    writeFileSync("waited", "");
+    try {
+      writeFileSync(disk + "/scratch", Buffer.alloc(32e6));
+    } finally {
+      rmSync(disk + "/scratch");
+    }
+  }
+  return new Float64Array(2 ** 18).fill(x);
+}`;
+  writeFileSync(join(cwd, "f.mjs"), scratching);
+  const out = join(disk.path, "out");
+  const map = await acme.run("map", "f.mjs#f", "-i", "0:4", "-o", out, "--local");
+  expect(map.exitCode, map.stderr).toBe(0);
+  expect(acme.lines("began").sort()).toEqual(["0", "1", "2", "3", "3"]);
+});

@@ -22,7 +22,8 @@ import {
   type GroupNode,
   group,
   type Member,
-  type WrittenGroupNode,
+  type StreamedDatasetNode,
+  type WrittenNode,
 } from "./tree.js";
 import { encodeVirtualDataset } from "./virtual-datasets.js";
 
@@ -82,7 +83,7 @@ export function encodeParts(root: GroupNode, locations?: Locations): Part[] {
 }
 
 /**
- * A partly encoded file, to which groups can be added before the whole tree is known.
+ * A partly encoded file, to which members can be added before the whole tree is known.
  *
  * @example
  * const draft = new FileDraft();
@@ -93,19 +94,23 @@ export function encodeParts(root: GroupNode, locations?: Locations): Part[] {
 export class FileDraft {
   /** The encoder state from which the rest of the file is encoded. */
   readonly context: Omit<FileContext, "scales">;
+  readonly #memberContext: FileContext;
 
   constructor() {
     const body = new FileBody(SUPERBLOCK_BYTES);
     const heap = new GlobalHeap(body);
     this.context = { body, heap, needsHdf5v110: false, places: undefined, templates: new Map() };
+    this.#memberContext = { ...this.context, scales: noScales };
   }
 
-  /** Encodes a group now, and returns a node to use as a member of the final tree. */
-  add(node: FilledGroupNode): WrittenGroupNode {
-    const context = { ...this.context, scales: noScales };
-    const encode = (one: GroupNode, localContext: FileContext) =>
-      encodeGroup("", one, localContext);
-    return { type: "written-group", address: encodeFilledGroup(node, context, encode) };
+  /** Encodes a member now, and returns a node to use in its place in the final tree. */
+  add(node: FilledGroupNode | StreamedDatasetNode): WrittenNode {
+    return { type: "written", address: encodeMember("", node, this.#memberContext) };
+  }
+
+  /** The address that the elements of a large array get if it is encoded next. */
+  nextArrayAddress(): number {
+    return this.context.body.alignLarge();
   }
 }
 
@@ -124,7 +129,7 @@ function encodeMember(
         return node.isScale
           ? context.scales.addressOf(node, context)
           : encodeDataset(node, context);
-      case "written-group":
+      case "written":
         return node.address;
       case "repeated-dataset":
         return encodeRepeatedDataset(node, context);

@@ -69,8 +69,7 @@ export class FileBody {
     if (first.length < SHARED_MIN_BYTES) {
       return first instanceof Uint8Array ? this.append(first) : this.#appendDeferred(first);
     }
-    this.#padTo(SHARED_BLOCK_BYTES, copiedTo % SHARED_BLOCK_BYTES);
-    const address = this.#end;
+    const address = this.alignLarge(copiedTo);
     for (const part of parts) this.#push(part);
     return address;
   }
@@ -100,6 +99,12 @@ export class FileBody {
   /** Pads the file to the alignment, and returns the address of the next block. */
   align(): number {
     this.#padTo(ALIGNMENT, 0);
+    return this.#end;
+  }
+
+  /** Pads the file for a large array, and returns that array's address. */
+  alignLarge(copiedTo = 0): number {
+    this.#padTo(SHARED_BLOCK_BYTES, copiedTo % SHARED_BLOCK_BYTES);
     return this.#end;
   }
 

@@ -60,6 +60,7 @@ export {
   type NDArrayLike,
   type Nested,
 } from "./ndarray.js";
+export { PartialFile } from "./partial-file.js";
 export {
   PublishBatch,
   type PublishBatchOptions,
@@ -100,7 +101,7 @@ export {
   type VirtualDatasetOptions,
   type VirtualSource,
   virtualDataset,
-  type WrittenGroupNode,
+  type WrittenNode,
 } from "./tree.js";
 export { writeError } from "./write-errors.js";
 export type { PartHolder } from "./write-with-holder.js";

@@ -17,14 +17,14 @@ export type Member =
   | StreamedDatasetNode
   | VirtualDatasetNode
   | FilledGroupNode
-  | WrittenGroupNode
+  | WrittenNode
   | RepeatedDatasetNode
   | ExternalLinkNode
   | SoftLinkNode;
 
 /** A partly encoded file; see `FileDraft`. */
 export interface Draft {
-  add(group: FilledGroupNode): WrittenGroupNode;
+  add(member: FilledGroupNode | StreamedDatasetNode): WrittenNode;
 }
 
 export interface GroupNode {
@@ -86,9 +86,9 @@ export interface FilledGroupNode {
   readonly values: readonly FilledValue[];
 }
 
-/** A group that has already been encoded into a draft. */
-export interface WrittenGroupNode {
-  readonly type: "written-group";
+/** A member that has already been encoded into a draft. */
+export interface WrittenNode {
+  readonly type: "written";
   readonly address: number;
 }
 

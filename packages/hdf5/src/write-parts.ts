@@ -39,7 +39,7 @@ export interface WriteResult {
  * @param checksums - if false, `crc32` is 0 and the kernel may copy ranges of other files directly
  */
 export async function writeParts(
-  handle: Pick<OpenFile, "writev" | "copyFrom">,
+  handle: Pick<OpenFile, "writev" | "copyFrom" | "skip">,
   parts: readonly Part[],
   checksums = true,
 ): Promise<WriteResult> {
@@ -58,7 +58,8 @@ export async function writeParts(
   const copy = async (range: FileRange, copyBuffer: Uint8Array) => {
     const { path, at, length } = range;
     const copyFrom = checksums || length < SHARED_MIN_BYTES ? undefined : handle.copyFrom;
-    const copied = copyFrom === undefined ? 0 : await copyRange(range, copyFrom);
+    let copied = handle.skip?.(range) ? length : 0;
+    if (copied === 0 && copyFrom !== undefined) copied = await copyRange(range, copyFrom);
     bytes += copied;
     for (let done = copied; done < length; done += copyBuffer.length) {
       await write([readInto(path, at + done, copyBuffer.subarray(0, length - done))]);
@@ -203,6 +204,8 @@ interface FileId {
 export interface OpenFile {
   writev(pieces: readonly Uint8Array[]): MaybePromise<{ readonly bytesWritten: number }>;
   readonly copyFrom?: CopyFrom;
+  /** Moves past a range if the file has it at its position already, and returns whether it did. */
+  readonly skip?: (range: FileRange) => boolean;
   sync(): MaybePromise<void>;
   close(): MaybePromise<void>;
 }

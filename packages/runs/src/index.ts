@@ -13,6 +13,7 @@ export {
   ownAttributes,
 } from "./container/container.js";
 export { type ContainerContent, EarlyGroups } from "./container/container-results.js";
+export { EarlyCopy } from "./container/early-copy.js";
 export { EarlyFields } from "./container/field-collector.js";
 export { refersToFiles } from "./container/held-results.js";
 export { readFields } from "./container/object-files.js";

@@ -76,6 +76,14 @@ export const storageLimits = Object.freeze({
   namesTried: 16,
 });
 
+/** Limits for copying results into the container while calls run. */
+export const earlyCopyLimits = Object.freeze({
+  /** Results of slower calls are copied at the end. That adds little, and a quota cannot make such a call run twice. */
+  callMs: 10_000,
+  /** The disk must have this many times the expected size of all results free. */
+  freeFactor: 3,
+});
+
 /** Limits for packs, the files to which results and logs are appended. */
 export const packLimits = Object.freeze({
   /** A writer keeps its pack open for `openMs`. A thread keeps up to `writersKept` writers; each run needs two. */

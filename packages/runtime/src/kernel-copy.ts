@@ -7,7 +7,7 @@ type CopyFileRange = (
     from: number,
     fromAt: BigInt64Array,
     to: number,
-    toAt: null,
+    toAt: BigInt64Array | null,
     bytes: number,
     flags: number,
     done: () => void,
@@ -21,8 +21,9 @@ const threadMinBytes = 4096;
 let copyFileRange: CopyFileRange | null | undefined;
 
 /**
- * Copies a range of an open file to the current position of `target`, and advances that position.
+ * Copies a range of an open file into `target`.
  *
+ * @param targetAt - where to write. By default it is the current position of `target`, which then advances.
  * @returns the number of bytes copied, which may be fewer than requested. It is 0 without Linux or the
  *   optional package `koffi`, across file systems, at the end of the source, and on a full disk. The caller
  *   must then fall back to reading and writing, which also reveals any error.
@@ -34,14 +35,16 @@ let copyFileRange: CopyFileRange | null | undefined;
 export function copyInKernel(
   { fd, at, length }: { readonly fd: number; readonly at: number; readonly length: number },
   target: number,
+  targetAt?: number,
 ): Promise<number> {
   if (copyFileRange === undefined) copyFileRange = load();
   return new Promise((resolve) => {
     if (copyFileRange === null || copyFileRange === undefined) return resolve(0);
-    // The kernel updates `position` from another thread, and koffi holds no reference to it. The callback's
-    // reference protects it from garbage collection.
-    const position = BigInt64Array.of(BigInt(at));
-    copyFileRange(fd, position, target, null, length, 0, () => resolve(Number(position[0]) - at));
+    // The kernel updates `positions` from another thread, and koffi holds no reference to them. The callback's
+    // reference protects them from garbage collection.
+    const positions = BigInt64Array.of(BigInt(at), BigInt(targetAt ?? 0));
+    const toAt = targetAt === undefined ? null : positions.subarray(1);
+    copyFileRange(fd, positions, target, toAt, length, 0, () => resolve(Number(positions[0]) - at));
   });
 }
 

@@ -12,7 +12,7 @@ import {
   copyDataset,
   type DatasetSummary,
   dataset,
-  FileDraft,
+  type FileDraft,
   type FilledGroupNode,
   type FilledValue,
   filledGroup,
@@ -68,11 +68,22 @@ export interface ContainerContent {
   readonly usages?: UsageColumns | undefined;
   /** The results that were already encoded during the run. */
   readonly early?: EarlyGroups | undefined;
+  /** The large results that were already copied during the run. */
+  readonly copied?: CopiedResults | undefined;
   readonly earlyFields?: EarlyFields | undefined;
   /** True if the user asked for links to the results instead of copies. */
   readonly isLinked?: boolean | undefined;
   /** Throws if the old container must not be replaced any more, because the run has another owner. */
   readonly guard?: (() => void) | undefined;
+}
+
+/** What writing a container needs of an `EarlyCopy`. */
+export interface CopiedResults {
+  readonly draft: FileDraft;
+  resultAt(at: number): DiskResult | undefined;
+  /** Completes the copy, and makes it the container. */
+  publish(tree: GroupNode): Promise<void>;
+  drop(): Promise<void>;
 }
 
 /** Members of a container, and the calls whose files could not be read. */
@@ -86,14 +97,9 @@ export async function buildMembers(
   content: ContainerContent,
   results: WrittenResults,
 ): Promise<ContainerMembers> {
-  const { paths, layout, early } = content;
+  const { layout, early } = content;
   const members = new Map<string, Member>();
-  // Results that are already encoded need not be read from their files.
-  const isAllEncoded = early !== undefined && early.size === results.length;
-  const unencodedResults = () => results.map((one, i) => (early?.groupOf(i) ? undefined : one));
-  const diskResults = isAllEncoded
-    ? []
-    : await loadResultArrays(paths.payload, early ? unencodedResults() : results);
+  const diskResults = await loadResultArrays(content, results);
   if (layout !== null) members.set("result_0", buildStackedDataset(layout, diskResults));
   const groupBuilder = new CallGroupBuilder(content);
   const lost = new Set<number>();
@@ -101,7 +107,7 @@ export async function buildMembers(
     const result = diskResults[i];
     if (result === undefined && results[i]?.shapes !== undefined && !early?.groupOf(i)) lost.add(i);
     const member = early?.groupOf(i) ?? (result && groupBuilder.buildMember(i, result));
-    if (member !== undefined) members.set(`comp_${i}`, await member);
+    if (member !== undefined) members.set(`comp_${i}`, "type" in member ? member : await member);
   }
   return { members, lost };
 }
@@ -117,11 +123,12 @@ function buildStackedDataset(
 
 /** Encodes the HDF5 groups of finished calls during the run, so that the final container is quicker to write. */
 export class EarlyGroups {
-  readonly draft = new FileDraft();
+  readonly draft: FileDraft;
   readonly #groups = new Map<number, Member>();
   readonly #groupBuilder: CallGroupBuilder;
 
-  constructor(content: ContainerContent) {
+  constructor(content: ContainerContent, draft: FileDraft) {
+    this.draft = draft;
     this.#groupBuilder = new CallGroupBuilder(content);
   }
 
@@ -131,10 +138,6 @@ export class EarlyGroups {
     const member = this.#groupBuilder.buildMember(index, smallResult(result)) as FilledGroupNode;
     this.#groups.set(index, this.draft.add(member));
     return true;
-  }
-
-  get size(): number {
-    return this.#groups.size;
   }
 
   groupOf(index: number): Member | undefined {
@@ -248,32 +251,45 @@ export interface DiskResult {
   readonly arrays: readonly ResultArray[];
 }
 
-/** Returns the arrays of each HDF5 result. The entry is undefined for other formats and for lost results. */
+/** Returns the arrays of each HDF5 result. The entry is undefined for other formats, and if it is encoded or lost. */
 async function loadResultArrays(
-  payload: string,
+  { paths, early, copied }: ContainerContent,
   results: WrittenResults,
 ): Promise<(DiskResult | undefined)[]> {
   const diskResults = new Array<DiskResult | undefined>(results.length);
-  let remainingBytes: number = storageLimits.stackBytes;
+  const budget = { bytes: storageLimits.stackBytes };
   const filePositions: number[] = [];
   for (const [at, result] of results.entries()) {
-    if (result?.small !== undefined) diskResults[at] = smallResult(result);
-    else if (result?.shapes !== undefined) filePositions.push(at);
+    if (result?.shapes === undefined || early?.groupOf(at)) continue;
+    diskResults[at] = result.small ? smallResult(result) : copied?.resultAt(at);
+    if (diskResults[at] === undefined) filePositions.push(at);
   }
   await forEachFile(filePositions.reverse(), async (at) => {
-    const { apart } = results[at] as WrittenResult;
-    const file = storedFile(payload, results[at] as WrittenResult);
-    const { path } = file;
-    const summary = await (file.part ? inspectPacked(file) : inspectFile(path));
-    if (summary === undefined) return;
-    const [host, codeHash] = ["host", "code_hash"].map((name) => summary.attributes.get(name));
-    const arrays = summary.datasets.map((one) => {
-      remainingBytes -= one.elements?.length ?? 0;
-      return arrayInFile(path, remainingBytes > 0 ? one : withoutElements(one));
-    });
-    diskResults[at] = { host: String(host ?? ""), codeHash: codeHash as string, apart, arrays };
+    diskResults[at] = await readDiskResult(paths.payload, results[at] as WrittenResult, budget);
   });
   return diskResults;
+}
+
+/**
+ * Finds the arrays in a result's HDF5 file. Returns undefined if it is missing or damaged.
+ *
+ * @param budget - how many more bytes of small arrays may stay in memory
+ */
+export async function readDiskResult(
+  payload: string,
+  result: WrittenResult,
+  budget = { bytes: 0 },
+): Promise<DiskResult | undefined> {
+  const file = storedFile(payload, result);
+  const { path } = file;
+  const summary = await (file.part ? inspectPacked(file) : inspectFile(path));
+  if (summary === undefined) return undefined;
+  const [host, codeHash] = ["host", "code_hash"].map((name) => summary.attributes.get(name));
+  const arrays = summary.datasets.map((one) => {
+    budget.bytes -= one.elements?.length ?? 0;
+    return arrayInFile(path, budget.bytes > 0 ? one : withoutElements(one));
+  });
+  return { host: String(host ?? ""), codeHash: codeHash as string, apart: result.apart, arrays };
 }
 
 /** Inspects a packed result. Like `inspectFile`, returns undefined if it is missing or damaged. */

@@ -76,11 +76,9 @@ type ContainerForm = "begun" | "linked" | "copied";
 
 async function replaceContainer(content: ContainerContent, form: ContainerForm): Promise<boolean> {
   const { tree, isComplete } = await containerTree(content, form);
-  await publishFile(content.paths.container, tree, {
-    replace: true,
-    checksums: false,
-    guard: content.guard,
-  });
+  const { paths, guard, copied } = content;
+  if (form === "copied" && copied) await copied.publish(tree);
+  else await publishFile(paths.container, tree, { replace: true, checksums: false, guard });
   return isComplete;
 }
 
@@ -102,7 +100,20 @@ export async function endContainer(
   content: ContainerContent,
   { holds = content.kind === "single", withRoom = (write) => write() }: EndOptions = {},
 ): Promise<{ readonly isWhole: boolean; readonly linkedBecause?: LinkReason }> {
-  const copy = () => withRoom(() => copyResults(content));
+  // What was prepared during the run serves only one attempt.
+  let prepared = content;
+  const attempt = () => {
+    const written = copyResults(prepared);
+    prepared = { ...content, early: undefined, copied: undefined };
+    return written;
+  };
+  const copy = () =>
+    content.copied === undefined
+      ? withRoom(attempt)
+      : attempt().catch(async () => {
+          await content.copied?.drop();
+          return withRoom(attempt);
+        });
   // Always copy packed results. They share files, and HDF5 cannot link to a part of a file.
   if (content.kind === "packed") return { isWhole: await copy() };
   let linkedBecause: LinkReason = content.isLinked ? "asked" : "too-large";
@@ -115,6 +126,7 @@ export async function endContainer(
       linkedBecause = "disk-full";
     }
   }
+  await content.copied?.drop();
   await replaceContainer(content, "linked").catch((error: unknown) => {
     if (!isDiskFull(error)) throw error;
     linkedBecause = "disk-full";
@@ -140,6 +152,14 @@ export function isCopied(
     return true;
   const bytes = arrays.reduce((sum, result) => sum + result.bytes, 0);
   return arrays.length <= storageLimits.componentsHeld && bytes <= storageLimits.containerBytes;
+}
+
+/** Predicts whether the container will hold a copy of large results that have this size in all. */
+export function copiesResultsOf(content: ContainerContent, bytes: number): boolean {
+  const { kind, isLinked, layout, count } = content;
+  if (kind === "packed") return true;
+  if (isLinked) return false;
+  return (layout !== null && !isSafeView(count)) || bytes <= storageLimits.containerBytes;
 }
 
 /** Whether to copy the results into the container: either they are small enough, or a virtual dataset is unsafe. */
@@ -213,7 +233,7 @@ async function containerTree(
   const location = holds
     ? completeMarker
     : { results_are_in: linksText(content, members.has("result_0")) };
-  const draft = holds ? content.early?.draft : undefined;
+  const draft = holds ? (content.copied ?? content.early)?.draft : undefined;
   const tree = file({
     draft,
     members,

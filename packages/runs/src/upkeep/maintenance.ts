@@ -39,6 +39,7 @@ import { UsageColumns } from "../records/usage-columns.js";
 import { lastAppendMs } from "../state/pack-listing.js";
 import { type CallState, RunState } from "../state/run-state.js";
 import { dropCopied } from "./drop-copied.js";
+import { removeTemporaries } from "./left-overs.js";
 import { onlyInContainer, removeStaging, secureResults } from "./secure-results.js";
 
 /** Claims a run unless it is in use. The caller knows about detached runs, which may have no owner. */
@@ -57,6 +58,9 @@ export async function withOwnership<T>(
   refuseLinks(storedRun.paths);
   const owner = await claim(storedRun.paths);
   try {
+    const { paths } = storedRun;
+    // A session that was killed has left its early copy, which may be as large as the container.
+    await removeTemporaries(owner, paths.records, [paths.container]);
     return await work(await RunState.load(await reopenRun(storedRun)), owner);
   } finally {
     await owner.release();

@@ -36,7 +36,7 @@ export class FullDiskGuard {
     const first = event.ends[at];
     if (first === undefined) return this.#post(event);
     const { room } = this.#session;
-    if (!this.#mayResend.has(first.index) && room.hasReserve && (await room.make()))
+    if (!this.#mayResend.has(first.index) && (await room.make()))
       for (const index of this.#inFlight()) this.#mayResend.add(index);
     // The core resends the calls that are cut from `ends`. Workers reuse any results that they have stored.
     if (this.#mayResend.delete(first.index))

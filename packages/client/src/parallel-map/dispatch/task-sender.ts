@@ -74,6 +74,10 @@ export class TaskSender implements CallSender {
   }
 
   send(batches: readonly CallBatch[], callArgsOf: (index: number) => CallArgs): void {
+    // Calls that lacked disk space are resent under their old key, which must not lead to their old report.
+    const retainedKey = this.#retainedTask?.key;
+    if (retainedKey && batches.some((batch) => batchTaskKey(this.#task, batch) === retainedKey))
+      this.#retain(undefined);
     const optionsFor = (batch: CallBatch) => perTaskOptions(this.#task, batch);
     for (const group of groupBy(batches, (batch) => JSON.stringify(optionsFor(batch))).values()) {
       for (const { taskId } of group) this.#records.set(taskId, undefined);

@@ -65,6 +65,7 @@ export async function closeSession(
       if (!skipsContainer) isComplete = await writeResults(session, writers, closing);
     }
   } finally {
+    await session.container.stop();
     const dropsFiles = outcome !== "cancelled" && session.container.replacesFiles && isComplete;
     await writers.release(outcome, dropsFiles);
   }

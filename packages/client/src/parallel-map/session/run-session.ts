@@ -301,7 +301,7 @@ export class RunSession {
     else promote(this.opened.state, this.#writers.journal, { folder: paths.written, entry, older });
     this.usages.set(i, entry);
     this.#writers.errors.remove(i);
-    done.set(index, this.container.add(index, written));
+    done.set(index, this.container.add(index, written, details.ms));
   }
 
   /** Records a call that has failed and will not be retried. */
@@ -373,6 +373,7 @@ export class RunSession {
 
   /** Undoes `open` for a session that failed to start. */
   async discard(): Promise<void> {
+    await this.container.stop();
     await this.#writers.stop();
     await this.#writers.accepted?.journal.close();
     await discardRun(this.opened, { withContainer: this.container.wasCreatedHere });

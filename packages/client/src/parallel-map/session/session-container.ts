@@ -1,14 +1,15 @@
 // Manages the container (the HDF5 file with all results of a run) while a map runs. It is created at the start, so
 // that results can be read early, and finished with the results that exist at the end. A session calls `begin`,
-// `add` for each result, and `finish`.
+// `add` for each result, `finish` and `stop`.
 
 import { join } from "node:path";
-import { type Attributes, inspectFile, syncFolder } from "@acme/hdf5";
+import { type Attributes, FileDraft, inspectFile, syncFolder } from "@acme/hdf5";
 import {
   beginContainer,
   type ContainerContent,
   type ContainerFields,
   callsIn,
+  EarlyCopy,
   EarlyFields,
   EarlyGroups,
   endContainer,
@@ -52,6 +53,7 @@ export class SessionContainer {
   readonly #room: SessionRoom;
   readonly #done: ContainerSources["done"];
   readonly #arguments: SessionArguments;
+  readonly #copy: EarlyCopy;
   #content: ContainerContent;
   #keptElementCount = 0;
 
@@ -79,7 +81,8 @@ export class SessionContainer {
     };
     const hasGroups =
       kind !== "serialized" && layout === null && count <= storageLimits.componentsHeld;
-    const early = inputs && hasGroups && !isLinked ? new EarlyGroups(content) : undefined;
+    const draft = new FileDraft();
+    const early = inputs && hasGroups && !isLinked ? new EarlyGroups(content, draft) : undefined;
     const earlyFields = new EarlyFields(paths.payload, { copiesLarge: !isLinked });
     this.#content = { ...content, early, earlyFields };
     this.#run = run;
@@ -87,6 +90,8 @@ export class SessionContainer {
     this.#done = contents.done;
     this.#arguments = contents.inputs;
     this.replacesFiles = deletesPayload(map, run.storedRun.run);
+    this.#copy = new EarlyCopy(content, draft, this.replacesFiles);
+    this.#room.earlyCopy = this.#copy;
   }
 
   /** The container's path. Undefined for `"serialized"` output, which has no container. */
@@ -136,9 +141,14 @@ export class SessionContainer {
   /**
    * Adds a result, and returns the version to keep in memory. Its inline values are kept only if they are
    * still needed and within the limit.
+   *
+   * @param callMs - how long the call took
    */
-  add(index: number, written: WrittenResult): WrittenResult {
+  add(index: number, written: WrittenResult, callMs: number | undefined): WrittenResult {
     const { small, content, ...withoutValues } = written;
+    // A second result of one call makes the copy stale.
+    if (this.#done.has(index)) void this.#copy.drop();
+    this.#copy.add(index, withoutValues, callMs);
     this.#content.earlyFields?.add(index, withoutValues, content);
     if (small === undefined) return withoutValues;
     if (this.#content.early?.add(index, written) === true) return withoutValues;
@@ -167,7 +177,8 @@ export class SessionContainer {
       await syncFolder(paths.payload);
       if (content.kind !== "serialized") {
         const options = { holds: this.replacesFiles, withRoom: this.#room.write };
-        const endResult = await endContainer({ ...content, results, early }, options);
+        const prepared = await this.#takePrepared(early);
+        const endResult = await endContainer({ ...content, results, ...prepared }, options);
         isWhole = endResult.isWhole;
         this.linkReason = endResult.linkedBecause;
       }
@@ -175,6 +186,18 @@ export class SessionContainer {
     this.fallbacks = this.#findFallbacks(await holdsNothing());
     if (this.fallbacks.length > 0) this.fields = fieldsIn(await inspectFile(paths.container, []));
     return isWhole;
+  }
+
+  /** Returns what was encoded and copied while the calls ran. A dropped copy takes their common draft with it. */
+  async #takePrepared(early: EarlyGroups | undefined) {
+    this.#room.earlyCopy = undefined;
+    if (!(await this.#copy.settle())) return {};
+    return { early, copied: this.#copy.hasBegun ? this.#copy : undefined };
+  }
+
+  /** Deletes what `finish` has not made use of. Call this however the session ends. */
+  stop(): Promise<void> {
+    return this.#copy.drop();
   }
 
   #findFallbacks(isEmpty: (result: WrittenResult) => boolean): readonly string[] {

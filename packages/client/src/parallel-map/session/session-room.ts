@@ -1,37 +1,45 @@
-// A run keeps the earlier versions of results that an update has replaced. If the disk or a quota is full,
-// `SessionRoom` deletes those versions and retries the failed write, so that the run can continue.
-import { deleteReplaced, lacksRoom } from "@acme/runs";
+// A run takes space that it can do without: for the early copy of its container, and for the earlier versions of
+// results that an update has replaced. If the disk or a quota is full, `SessionRoom` frees first the one and then
+// the other, so that the failed write can be retried and the run can continue.
+import { deleteReplaced, type EarlyCopy, lacksRoom } from "@acme/runs";
 import type { OwnedRun } from "./open-run.js";
 
 export class SessionRoom {
+  /** Undefined once its space has been given back, or is needed for the container. */
+  earlyCopy: EarlyCopy | undefined;
   readonly #run: OwnedRun;
-  #deleting: Promise<boolean> | undefined;
+  #freeing: Promise<boolean> | undefined;
 
   constructor(run: OwnedRun) {
     this.#run = run;
   }
 
-  /** Whether there may be earlier versions to delete. */
-  get hasReserve(): boolean {
-    return (this.#run.storedRun.run.revision ?? 0) > 0;
-  }
-
-  /** Deletes the earlier versions. Resolves to whether there were any. Calls that overlap share the answer. */
+  /** Frees space. Resolves to whether a retry may help. Calls that overlap share the answer. */
   make(): Promise<boolean> {
-    const { owner, state, storedRun } = this.#run;
-    state.replaced.stopKeeping();
-    this.#deleting ??= deleteReplaced(owner, storedRun).finally(() => {
-      this.#deleting = undefined;
+    this.#freeing ??= this.#free().finally(() => {
+      this.#freeing = undefined;
     });
-    return this.#deleting;
+    return this.#freeing;
   }
 
-  /** Runs a repeatable write. If the disk is full, deletes the earlier versions and retries once. */
+  async #free(): Promise<boolean> {
+    const copy = this.earlyCopy;
+    this.earlyCopy = undefined;
+    await copy?.drop();
+    // A copy that has dropped itself counts too, since it may have filled the disk until then.
+    if (copy?.hasBegun) return true;
+    const { owner, state, storedRun } = this.#run;
+    if ((storedRun.run.revision ?? 0) === 0) return false;
+    state.replaced.stopKeeping();
+    return deleteReplaced(owner, storedRun);
+  }
+
+  /** Runs a repeatable write. If the disk is full, makes room and retries once. */
   readonly write = async <T>(write: () => Promise<T>): Promise<T> => {
     try {
       return await write();
     } catch (error) {
-      if (!lacksRoom(error) || !this.hasReserve || !(await this.make())) throw error;
+      if (!lacksRoom(error) || !(await this.make())) throw error;
       return write();
     }
   };
