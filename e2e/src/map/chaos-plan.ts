@@ -34,7 +34,6 @@ export function namedPoints(): Chaos[] {
     ...points("worker", ["link", "unlink"], ["chaotic_152.h5", "chaotic_153.h5"]),
     ...points("client", ["open", "link"], ["run.json", "owner-1.json"]),
     ...points("client", ["fsync"], ["run.json"]),
-    ...points("client", ["link"], ["chaotic.h5"]),
     ...points("client", ["write", "fsync"], ["manifest.ndjson"]),
     ...points("client", ["rename"], ["code-", "inputs.msgpack", "chaotic.h5", "provenance.json"]),
     // The run is let go: not the temporary file, whose name begins with a dot.

@@ -1,6 +1,14 @@
 // Unusual programs and machines must give the same output and exit code under `acme map`, which
 // preloads the observer library, as without it. The quick cases are in `observed-start.test.ts`.
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -88,8 +96,9 @@ async function runMap(command: string, setting: Setting) {
   const options = ["--input", "0:1", "--local", "-w", "1", "-o", name, ...(setting.options ?? [])];
   await run([...acme, "map", "--command", `${command} {0}`, ...options], setting);
   const { stdout } = await run([...acme, "results", name, "--table", "jsonl"], {});
-  const path = join(folder, name, ".acme/.observed/0-all.ndjson");
-  const observed = existsSync(path) ? readFileSync(path, "utf8") : "";
+  const path = join(folder, name, ".acme/.observed");
+  const files = existsSync(path) ? readdirSync(path) : [];
+  const observed = files.map((file) => readFileSync(join(path, file), "utf8")).join("\n");
   return { output: String(JSON.parse(stdout).result_0), observed };
 }
 

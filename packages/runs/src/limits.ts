@@ -70,6 +70,8 @@ export const storageLimits = Object.freeze({
   callsOnDisk: 10_000_000,
   /** Maximum links that the container gets before their files exist. A million links take half a minute. */
   linksAhead: 100_000,
+  /** A new run gets its first container after this long, so a short map writes only the final one. */
+  firstContainerMs: 1_000,
   /** The number of run folders in one place at which the user is notified. */
   runFolderWarning: 20,
   /** Names tried for a new run folder or temporary file. */
@@ -194,6 +196,8 @@ export const recordLimits = Object.freeze({
   workersAsked: 64,
   /** Failed calls that get a file with their error. */
   errorFiles: 1_000,
+  /** A session that ends with up to this many files of observations leaves merging them to the next. */
+  unmergedFiles: 4,
   /** Timeout for reading the current commit from git. */
   gitMs: 3_000,
   /** Timeout for looking up the name of the user who owns a run. */

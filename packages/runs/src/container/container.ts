@@ -37,19 +37,16 @@ import { ownName } from "./fields.js";
 import { leftOutGroup, leftOutText } from "./left-out.js";
 
 /**
- * Writes the initial container of a run, whose links point to files that do not exist yet.
+ * Writes the initial container of a run, with links to the files of all calls, finished or not.
  *
- * @param after - the container gets its final name only once this promise has resolved
  * @throws OutputExistsError if the file already exists, Hdf5Error for attributes that cannot be stored
  */
-export async function beginContainer(
-  content: ContainerContent,
-  after?: Promise<unknown>,
-): Promise<void> {
+export async function beginContainer(content: ContainerContent): Promise<void> {
   const { container } = content.paths;
   const { tree } = await containerTree({ ...content, results: undefined }, "begun");
   // The name need not survive a power failure: whoever finds the run unfinished writes the container anew.
-  const { published } = await publishFile(container, tree, { after, syncsFolder: false });
+  const options = { syncsFolder: false, checksums: false, guard: content.guard };
+  const { published } = await publishFile(container, tree, options);
   if (!published) throw new OutputExistsError(container);
 }
 

@@ -67,6 +67,10 @@ export class ContainerResults {
     return this.isWhole ? at < this.count : this.#completed?.[at] === 1;
   }
 
+  get showsAny(): boolean {
+    return this.isWhole || (this.#completed as Uint8Array | undefined)?.includes(1) === true;
+  }
+
   /** Whether the container has a copy of a call's arrays. */
   holds(at: number): boolean {
     return this.#holdsArrays && this.shows(at);

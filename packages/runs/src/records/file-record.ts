@@ -3,6 +3,7 @@
 // revision, and the changes that the user has accepted. Which call names which file is not stored, but derived from the
 // call's arguments.
 
+import type { PublishOptions } from "@acme/hdf5";
 import { readTextNow } from "@acme/runtime/files";
 import {
   type Acceptance,
@@ -172,14 +173,17 @@ export class FileRecord {
   }
 
   /** Writes the record if it has changed. */
-  save(path: string): Promise<void> {
+  save(path: string, options?: Pick<PublishOptions, "syncsFolder">): Promise<void> {
     const write = async () => {
       const metadata = this.#metadataJson();
       if (!this.table.isChanged && metadata === this.#savedMetadata) return;
       this.table.isChanged = false;
       this.#savedMetadata = "";
       const record = { cwd: this.#cwd, versions: this.table.entries(), ...this.#metadata };
-      await publishRecord(path, [Buffer.from(JSON.stringify(record))], { replace: true });
+      await publishRecord(path, [Buffer.from(JSON.stringify(record))], {
+        ...options,
+        replace: true,
+      });
       this.#savedMetadata = metadata;
     };
     this.#saving = this.#saving.then(write, write);

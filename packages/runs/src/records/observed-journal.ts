@@ -96,16 +96,18 @@ function relocateLine(
  * Merges the workers' files, so that they do not accumulate over sessions, and deletes their overwrite logs.
  *
  * @param ownerLines - lines to add
+ * @param filesLeft - without such lines, up to this many files stay as they are
  */
 export async function mergeObservations(
   owner: Ownership,
   { observed, overwrites }: RunPaths,
   ownerLines: readonly ObservedLine[],
+  filesLeft = 0,
 ): Promise<void> {
   // A worker that is still stopping may add an entry. The next session then deletes the folder.
   await owner.delete(overwrites).catch(() => undefined);
   const names = (await namesIn(observed)).filter((name) => name !== mergedFileName).sort();
-  if (names.length + ownerLines.length === 0) return;
+  if (names.length <= filesLeft && ownerLines.length === 0) return;
   makeSubfolder(observed);
   const mergedPaths: string[] = [];
   const mergedFile = await open(join(observed, mergedFileName), "a");

@@ -163,7 +163,9 @@ export async function writeProvenance(
     (one) => one.session !== currentSession.session,
   );
   const text = `${JSON.stringify({ ...runInfo, sessions: [...otherSessions, currentSession] }, null, 2)}\n`;
-  await publishRecord(paths.provenance, [Buffer.from(text)], { replace: true, after });
+  // If a power failure undoes the entry of the end, the journal still has it.
+  const syncsFolder = session.ended === undefined || session.outcome === "detached";
+  await publishRecord(paths.provenance, [Buffer.from(text)], { replace: true, after, syncsFolder });
 }
 
 /** Reads the container attributes of earlier sessions, which apply unless this session overrides them. */

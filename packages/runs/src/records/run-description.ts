@@ -123,7 +123,7 @@ export async function recordedName(
 export async function writeRunFile(
   path: string,
   run: RunFile,
-  options: Pick<PublishOptions, "replace" | "after" | "guard">,
+  options: Pick<PublishOptions, "replace" | "after" | "guard" | "syncsFolder">,
 ): Promise<boolean> {
   const content = Buffer.from(`${JSON.stringify(run, null, 2)}\n`);
   return (await publishRecord(path, [content], options)).published;

@@ -3,6 +3,7 @@
 // new one.
 
 import { isDeepStrictEqual } from "node:util";
+import { syncFolder } from "@acme/hdf5";
 import { encodeValue } from "@acme/serialize";
 import { OutputExistsError } from "../errors.js";
 import { writeFrames } from "../files/frame-files.js";
@@ -25,6 +26,8 @@ export interface PlanRecords {
   /** The hashes of the module texts that stay, because results were computed with them. */
   readonly earlierTexts: ReadonlySet<string>;
   readonly files: FileRecord;
+  /** Writes further records, which get their names once the plan is committed. The folder is synced for them. */
+  followers(committed: Promise<unknown>): Promise<unknown>[];
 }
 
 /** @throws OutputExistsError if another process has begun a run here meanwhile; errors of the file system */
@@ -33,13 +36,13 @@ export async function acceptPlan(owner: Ownership, records: PlanRecords): Promis
   const { run, paths, calls } = next;
   const isNew = before.run.code.length === 0;
   const isRevised = run.revision !== before.run.revision;
-  // `run.json` is written concurrently but published last, and its folder sync covers the other files too.
+  // All files are flushed at the same time, and then named in order. One sync of their folder covers all names.
   const guard = owner.refuseUnlessHeld;
   const options = { replace: true, syncsFolder: false, guard };
   const writes = [
     writeFrames(codePath(paths, code.hash), code.frames, options),
     storeSources(paths, sources),
-    files.save(paths.files),
+    files.save(paths.files, options),
   ];
   if ((isNew || isRevised) && run.inputs.stored) {
     writes.push(writeFrames(paths.inputs, inputs.frames, options));
@@ -48,11 +51,15 @@ export async function acceptPlan(owner: Ownership, records: PlanRecords): Promis
     writes.push(encodeValue(calls).then(({ frames }) => writeFrames(paths.calls, frames, options)));
   }
   const allWritten = Promise.all(writes);
-  const isUnchanged = isDeepStrictEqual(JSON.parse(JSON.stringify(run)), before.run);
-  if (isUnchanged) await allWritten;
-  else if (!(await writeRunFile(paths.run, run, { replace: !isNew, after: allWritten, guard }))) {
+  const commit = async () => {
+    if (isDeepStrictEqual(JSON.parse(JSON.stringify(run)), before.run)) return allWritten;
+    if (await writeRunFile(paths.run, run, { ...options, replace: !isNew, after: allWritten }))
+      return;
     throw new OutputExistsError(paths.run);
-  }
+  };
+  const committed = commit();
+  await Promise.all([committed, ...records.followers(committed)]);
+  await syncFolder(paths.records);
   for (const oldPath of isRevised ? [before.paths.inputs, before.paths.calls] : []) {
     await owner.delete(oldPath);
   }

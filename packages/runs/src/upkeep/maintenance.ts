@@ -14,6 +14,7 @@ import { pluralize } from "@acme/runtime/text";
 import { decodeValue } from "@acme/serialize";
 import { copyResults, endContainer, fieldsIn, isCopied } from "../container/container.js";
 import type { ContainerContent } from "../container/container-results.js";
+import { ContainerResults } from "../container/held-results.js";
 import { firstOf } from "../core/plan-text.js";
 import { RunFolderLinkError, RunFolderLostError, RunInUseError } from "../errors.js";
 import { readFrames } from "../files/frame-files.js";
@@ -162,6 +163,9 @@ async function isContainerStale(storedRun: StoredRun): Promise<boolean> {
   const { journal, staging } = await RunState.load(storedRun, { streams: true });
   if (!journal.isOpen) return false;
   if (staging.some(([, { end }]) => end > 0)) return true;
+  // A run's first container may be younger than results, and shows none of them as completed.
+  const held = await ContainerResults.open(storedRun);
+  if (!held?.showsAny && (await namesIn(paths.payload)).length > 0) return true;
   // Timestamps may be as coarse as a second, so a newer result can have the same time as the container.
   return modifiedMs(paths.payload) >= modifiedMs(paths.container);
 }

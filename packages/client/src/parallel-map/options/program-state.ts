@@ -2,7 +2,8 @@
 // after `acme resume`. `programState` captures these, `sentProgram` prepares them for workers, and `storeProgram` and
 // `storedProgram` write and read the run's record of them.
 import { hash, randomUUID } from "node:crypto";
-import { renameSync, writeFileSync } from "node:fs";
+import { renameSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isProgramsVariable, type SentProgram } from "@acme/calls";
 import { contextNames, type Ownership, type StoredRun } from "@acme/runs";
@@ -65,8 +66,17 @@ export const contextStates = ({ args, timeZone = "" }: ProgramState): Map<string
     [contextNames.timeZone, hash("sha256", timeZoneName(timeZone)).slice(0, 16)],
   ]);
 
-/** Only the owner can read the file, since a command line may hold a key. */
-export function storeProgram(owner: Ownership, storedRun: StoredRun, program: ProgramState): void {
+/**
+ * Only the owner can read the file, since a command line may hold a key.
+ *
+ * @param after - the file gets its name only once this promise has resolved
+ */
+export async function storeProgram(
+  owner: Ownership,
+  storedRun: StoredRun,
+  program: ProgramState,
+  after: Promise<unknown>,
+): Promise<void> {
   const { args, script, timeZone, variables, lost } = program;
   // Keep the record of another user, who can still resume with it.
   if (lost.includes(contextNames.commandLine)) return;
@@ -78,7 +88,9 @@ export function storeProgram(owner: Ownership, storedRun: StoredRun, program: Pr
   owner.refuseUnlessHeld();
   // The mode applies only to a new file.
   removeFileSync(temporary);
-  writeFileSync(temporary, JSON.stringify(stored), { mode: 0o600, flush: storedRun.run.fsync });
+  await writeFile(temporary, JSON.stringify(stored), { mode: 0o600, flush: storedRun.run.fsync });
+  await after;
+  owner.refuseUnlessHeld();
   renameSync(temporary, storedPath(storedRun));
 }
 

@@ -5,6 +5,7 @@
 import { rename } from "node:fs/promises";
 import { basename } from "node:path";
 import { missedUsageIn } from "@acme/calls";
+import type { PublishOptions } from "@acme/hdf5";
 import {
   acceptPlan,
   deleteReplaced,
@@ -17,13 +18,15 @@ import {
   type StoredRun,
   secureResults,
   taskIdAt,
+  writeFrames,
 } from "@acme/runs";
 import { makeSubfolder } from "@acme/runtime/files";
+import { encodeValue } from "@acme/serialize";
 import { storeProgram } from "../options/program-state.js";
 import { storeRequests } from "../rerun/stored-requests.js";
 import { indexRun } from "../status/run-index.js";
 import type { OwnedRun } from "./open-run.js";
-import type { SessionFiles } from "./session-files.js";
+import type { SessionSetup } from "./session-setup.js";
 
 /** An old container that holds the only copy of some results. It is kept until they have been recomputed. */
 export interface KeptContainer {
@@ -46,7 +49,7 @@ export interface AcceptedPlan {
 export async function acceptRun(
   run: OwnedRun,
   nextRun: StoredRun,
-  files: SessionFiles,
+  { files, attributes }: Pick<SessionSetup, "files" | "attributes">,
 ): Promise<AcceptedPlan> {
   const { state, calls, planned, isContainerComplete, owner } = run;
   const journal = await Journal.open(nextRun.paths.journal, owner);
@@ -61,10 +64,18 @@ export async function acceptRun(
       metadataOf: missedUsageIn(nextRun.paths.records),
     });
     const keptContainer = await keepContainer(run);
-    if (planned !== undefined) {
+    const { frames } = await encodeValue(attributes);
+    const storeAttributes = (options?: PublishOptions) =>
+      writeFrames(nextRun.paths.attributes, frames, { ...options, replace: true });
+    if (planned === undefined) await storeAttributes();
+    else {
       const { code, inputs } = planned;
       await mergeObservations(owner, nextRun.paths, files.ownerObservations);
-      const records = { code, inputs, ...files.texts, files: files.record };
+      const followers = (after: Promise<unknown>) => [
+        storeAttributes({ after, syncsFolder: false }),
+        storeProgram(owner, nextRun, files.program, after),
+      ];
+      const records = { code, inputs, ...files.texts, files: files.record, followers };
       await acceptPlan(owner, { before: state.storedRun, next: nextRun, ...records });
       const { restored } = planned.compared.plan;
       await restoreResults(restored, { state, journal, next: nextRun, results });
@@ -72,7 +83,6 @@ export async function acceptRun(
       if (nextRun.run.output === "packed" && state.replaced.isTooLarge)
         await deleteReplaced(owner, nextRun);
       await storeRequests(owner, nextRun, planned.requests);
-      storeProgram(owner, nextRun, files.program);
       if (planned.objectFiles !== undefined)
         await dropObjects(owner, nextRun.paths, planned.objectFiles);
       // Not awaited: a slow home folder must not hold up the map.

@@ -102,10 +102,12 @@ async function reviewFiles(
 async function writeResults(
   session: ClosingSession,
   writers: SessionWriters,
-  { count, git }: Closing,
+  { count, git, continues }: Closing,
 ): Promise<boolean> {
   const callCount = Number.isFinite(count) ? count : callsIn(session.done);
-  const isComplete = await session.container.finish(callCount, gitAttributes(await git));
+  const isComplete = await session.container.finish(callCount, gitAttributes(await git), {
+    hasLateResults: continues,
+  });
   const isRewritten = !session.opened.isContainerComplete && !session.opened.isSettled;
   if (isRewritten && isComplete && session.container.replacesFiles)
     await writers.runFile.markTidied();

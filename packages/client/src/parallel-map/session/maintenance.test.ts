@@ -36,13 +36,15 @@ test("a container is brought up to date once its process is dead", async (contex
   const outputDir = temporaryFolder();
   const files = await begun(outputDir);
   const container = files.container.path as string;
-  for (const i of [0, 2]) await storeResult(files.job, i, square(i));
+  await storeResult(files.job, 0, square(0));
   expect(await updateContainer(outputDir)).toBe(false);
+  forgetOwner(outputDir);
+  expect(await updateContainer(outputDir)).toBe(true);
+  await storeResult(files.job, 2, square(2));
   // A file system may give both the same time.
   const before = new Date(Date.now() - 1000);
   for (const path of [container, join(outputDir, "square_payload")])
     utimesSync(path, before, before);
-  forgetOwner(outputDir);
   expect(await updateContainer(outputDir)).toBe(true);
   expect(runH5py(context, completed, container)).toEqual([true, false, true, false]);
   expect(await updateContainer(outputDir)).toBe(false);

@@ -8,7 +8,7 @@ import { decodeMessage } from "@acme/protocol";
 import { endContainer, linkResults, readSerialized, verify } from "@acme/runs";
 import { describeResult, tuple, type WrittenResult } from "@acme/runs/write";
 import { decodeError, decodeValue } from "@acme/serialize";
-import { expect, onTestFinished, type TestContext, test } from "vitest";
+import { expect, onTestFinished, type TestContext, test, vi } from "vitest";
 import { runH5py } from "../fixtures/h5py.js";
 import { nextContainer } from "../fixtures/next-container.js";
 import { storeResult } from "../fixtures/store-result.js";
@@ -221,6 +221,7 @@ test("a newly created container is valid and empty", async (context) => {
   const inputs = repeatInputs(2, fn, []);
   const files = await begun({ fn, inputs, options });
   await files.begin({ scheduler: "tls://here:1" });
+  await vi.waitFor(() => expect(existsSync(files.paths.container)).toBe(true), 20_000);
   const code = `result = [f["completed"][()].tolist(), shown(f["result_0"]), f["result_0"].shape]`;
   expect(read(context, code, files)).toEqual([
     [false, false],

@@ -3,7 +3,9 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileNameOf } from "@acme/runs";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { updateContainer } from "../control/upkeep.js";
+import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { repeatInputs } from "../inputs/inputs.js";
 import { describeRun } from "../status/describe-run.js";
@@ -70,7 +72,8 @@ test("a run whose files were named by an earlier version keeps them", async () =
   };
   const map = { fn, inputs, options, rules, ...place };
   const run = await openRun(map);
-  const { journal } = await acceptRun(run, run.storedRun, await SessionFiles.create(map, run));
+  const files = await SessionFiles.create(map, run);
+  const { journal } = await acceptRun(run, run.storedRun, { files, attributes: {} });
   await journal.close();
   await run.owner.release();
   const again = await RunSession.open({ fn, inputs, options });
@@ -105,7 +108,7 @@ test("without outputDir, each run gets a new timestamped folder", async () => {
   for (const name of readdirSync(folder)) expect(name).toMatch(/^ACME_\d{8}-\d{6}-\d{6}$/);
   await first.discard();
   expect(existsSync(join(first.container.path as string, ".."))).toBe(false);
-  expect(existsSync(second.container.path as string)).toBe(true);
+  expect(existsSync(second.paths.run)).toBe(true);
   await second.close("done", 2);
 });
 
@@ -149,4 +152,17 @@ test("attributes that cannot be stored leave nothing behind", async () => {
   const taken = RunSession.open({ ...map, options: { outputDir, attributes: { started: "now" } } });
   await expect(taken).rejects.toThrow("started is written by acme");
   expect(readdirSync(outputDir)).toEqual([]);
+});
+
+test("a new run gets its first container only if it lasts", async () => {
+  const files = await RunSession.open({ ...map, options: { outputDir: temporaryFolder() } });
+  await files.begin(here);
+  expect(existsSync(files.paths.container)).toBe(false);
+  files.recordResult(0, await storeResult(files.job, 0, 1));
+  await vi.waitFor(() => expect(existsSync(files.paths.container)).toBe(true), 20_000);
+  // As after a kill: the owner is gone, and the container is younger than the result that it does not show.
+  await files.opened.owner.release();
+  expect(await updateContainer(files.paths.folder)).toBe(true);
+  expect(await updateContainer(files.paths.folder)).toBe(false);
+  await files.discard();
 });

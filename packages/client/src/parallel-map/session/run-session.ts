@@ -24,9 +24,7 @@ import {
   taskIdAt,
   type WrittenResult,
   warningsOf,
-  writeFrames,
 } from "@acme/runs";
-import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
 import type { JobSize } from "../core/state.js";
 import type { MapFailure } from "../errors/map-errors.js";
@@ -145,9 +143,7 @@ export class RunSession {
     if (this.#writers.accepted !== undefined) return;
     await this.opened.owner.refresh();
     const { storedRun } = this.opened;
-    const { frames } = await encodeValue(this.#setup.attributes);
-    const acceptance = this.#acceptRun();
-    await writeFrames(storedRun.paths.attributes, frames, { replace: true, after: acceptance });
+    await this.#acceptRun();
     if (this.#writers.arguments.known)
       await recordColumns(storedRun, this.#writers.arguments.known);
   }
@@ -156,7 +152,7 @@ export class RunSession {
     const { storedRun, kept } = this.opened;
     const { restored } = this.opened.planned?.compared.plan ?? {};
     const accept = () =>
-      acceptRun(this.opened, { ...storedRun, run: this.#writers.runFile.run }, this.files);
+      acceptRun(this.opened, { ...storedRun, run: this.#writers.runFile.run }, this.#setup);
     // Making room would delete the results that the plan restores.
     this.#writers.accepted = await (restored?.size ? accept() : this.room.write(accept));
     for (const id of restored?.keys() ?? []) this.#writers.errors.remove(id);
@@ -253,7 +249,7 @@ export class RunSession {
   }
 
   /**
-   * Accepts the plan, records the start of the session, and creates the container, so that results can be
+   * Accepts the plan, records the start of the session, and sees to a container in which results can be
    * read while the map is running.
    *
    * @param client - the client whose workers are checked for access to the folder
@@ -274,18 +270,21 @@ export class RunSession {
     // The cluster may have taken hours to start, and the folder may hold another run by now.
     await this.opened.owner.refresh();
     await this.accept();
-    await this.files.begin(client);
     this.#writers.journal.add({
       state: "began",
       t: Date.now(),
       session,
       code: this.origin.codeHash,
     });
-    const written = Promise.all([this.#writers.journal.sync(), this.#writers.beginProvenance()]);
+    const written = [
+      this.files.begin(client),
+      this.#writers.journal.sync(),
+      this.#writers.beginProvenance(),
+    ];
     const outcomes = await Promise.allSettled([
-      written,
+      ...written,
       accessCheck?.checked,
-      this.container.begin(written),
+      this.container.begin(Promise.all(written)),
     ]);
     for (const one of outcomes) if (one.status === "rejected") throw one.reason;
   }

@@ -1,6 +1,6 @@
-// Manages the container (the HDF5 file with all results of a run) while a map runs. It is created at the start, so
-// that results can be read early, and finished with the results that exist at the end. A session calls `begin`,
-// `add` for each result, `finish` and `stop`.
+// Manages the container (the HDF5 file with all results of a run) while a map runs. It is created soon after the
+// start, so that results can be read early, and finished with the results that exist at the end. A session calls
+// `begin`, `add` for each result, `finish` and `stop`.
 
 import { join } from "node:path";
 import { type Attributes, FileDraft, inspectFile, syncFolder } from "@acme/hdf5";
@@ -18,10 +18,12 @@ import {
   isSafeView,
   type LinkReason,
   linkResults,
+  OutputExistsError,
   runSeedOf,
   type WrittenResult,
 } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
+import { existsNow } from "@acme/runtime/files";
 import type { CallUsages } from "../report/call-usages.js";
 import { deletesPayload, type OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
@@ -56,6 +58,8 @@ export class SessionContainer {
   readonly #copy: EarlyCopy;
   #content: ContainerContent;
   #keptElementCount = 0;
+  #firstTimer: NodeJS.Timeout | undefined;
+  #firstWritten: Promise<void> | undefined;
 
   constructor(map: MapOnDisk, run: OwnedRun, contents: ContainerSources) {
     const { attributes, usages } = contents;
@@ -118,16 +122,35 @@ export class SessionContainer {
   /**
    * @param startRecorded - resolves when the session's records are on disk, which must happen before the
    *   container changes
+   * @throws OutputExistsError
    */
   async begin(startRecorded: Promise<unknown>): Promise<void> {
+    await startRecorded;
     if (this.#content.kind !== "files" || this.#run.isContainerComplete) return;
+    // The old container may show results that the plan has outdated, so it is replaced at once.
     if (!this.#run.isNew) {
-      await startRecorded;
       const content = this.#currentContent(this.#content.count || callsIn(this.#done));
       return this.#room.write(() => linkResults(content));
     }
-    await beginContainer(this.#content, startRecorded);
-    this.wasCreatedHere = true;
+    const { container } = this.#content.paths;
+    if (existsNow(container)) throw new OutputExistsError(container);
+    this.#firstTimer = setTimeout(() => {
+      this.#firstWritten = this.#writeFirst();
+    }, storageLimits.firstContainerMs).unref();
+  }
+
+  async #writeFirst(): Promise<void> {
+    try {
+      await beginContainer(this.#content);
+      this.wasCreatedHere = true;
+    } catch {
+      // The calls do not need it, and `finish` reports a problem that lasts.
+    }
+  }
+
+  async #forgoFirst(): Promise<void> {
+    clearTimeout(this.#firstTimer);
+    await this.#firstWritten;
   }
 
   /** Returns the content with the current results, the call count, and any lazy inputs read so far. */
@@ -161,7 +184,12 @@ export class SessionContainer {
    *
    * @param lateAttributes - attributes that were not known when the session began
    */
-  async finish(count: number, lateAttributes: Attributes): Promise<boolean> {
+  async finish(
+    count: number,
+    lateAttributes: Attributes,
+    { hasLateResults }: { readonly hasLateResults: boolean },
+  ): Promise<boolean> {
+    await this.#forgoFirst();
     this.#content = {
       ...this.#content,
       attributes: { ...this.#content.attributes, ...lateAttributes },
@@ -174,7 +202,9 @@ export class SessionContainer {
     // stopped while deleting the per-call files.
     let isWhole = isContainerComplete && this.#done.size === kept.size;
     if (!isContainerComplete && !isSettled) {
-      await syncFolder(paths.payload);
+      // Workers sync the names of the results that they report, but not of those that were moved or found later.
+      const { isNew, storedRun } = this.#run;
+      if (!isNew || !storedRun.run.fsync || hasLateResults) await syncFolder(paths.payload);
       if (content.kind !== "serialized") {
         const options = { holds: this.replacesFiles, withRoom: this.#room.write };
         const prepared = await this.#takePrepared(early);
@@ -196,8 +226,9 @@ export class SessionContainer {
   }
 
   /** Deletes what `finish` has not made use of. Call this however the session ends. */
-  stop(): Promise<void> {
-    return this.#copy.drop();
+  async stop(): Promise<void> {
+    await this.#forgoFirst();
+    await this.#copy.drop();
   }
 
   #findFallbacks(isEmpty: (result: WrittenResult) => boolean): readonly string[] {

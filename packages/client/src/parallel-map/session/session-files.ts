@@ -37,6 +37,7 @@ import {
   storeSources,
   taskIdAt,
 } from "@acme/runs";
+import { recordLimits } from "@acme/runs/limits";
 import type { Client } from "../../client.js";
 import { commandSpec } from "../../command/command.js";
 import { contextStates, type ProgramState, programState } from "../options/program-state.js";
@@ -305,7 +306,9 @@ export class SessionFiles {
     // Skip hashing after Ctrl-C. The next plan hashes the files that are still unchanged.
     if (waits) await this.#hashObserved(files);
     // Ignore write errors, since a full disk is reported when a result cannot be written.
-    await mergeObservations(owner, storedRun.paths, unrecorded).catch(() => undefined);
+    await mergeObservations(owner, storedRun.paths, unrecorded, recordLimits.unmergedFiles).catch(
+      () => undefined,
+    );
     await this.save().catch(() => undefined);
     await this.#storeFoundModules(evidence.observations).catch(() => undefined);
     const { blocking, blockingCode, doubtful } = this.#review(results, files);
