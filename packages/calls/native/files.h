@@ -37,6 +37,12 @@ static int after_open(const Change *change, int fd, int folder, const char *path
   Change change = before_open(folder, path, flags); \
   return after_open(&change, call, folder, path, flags)
 
+// Python opens the files of its results with this. Returns a descriptor, or the negated error.
+int acme_open_unrecorded(const char *path, int flags) {
+  int fd = syscall(SYS_openat, AT_FDCWD, path, flags | O_CLOEXEC, 0666);
+  return fd < 0 ? -errno : fd;
+}
+
 static int stream_flags(const char *mode) {
   int flags = strchr(mode, '+') ? O_RDWR : mode[0] == 'r' ? O_RDONLY : O_WRONLY;
   if (mode[0] != 'r') flags |= mode[0] == 'a' ? O_APPEND : O_TRUNC;

@@ -1,6 +1,8 @@
 // Limits for calls on workers: their logs, Python processes and scripts.
 
 export const callLimits = Object.freeze({
+  /** A task that has waited this long for a call commits the results before it. */
+  flushMs: 50,
   /** Only an executor's first calls of a function are watched for draws, so that tiny calls stay fast. */
   callsWithWatchedGenerators: 20,
   /** A generator with this many large numbers has a table, as the 624 of a Mersenne Twister. */
@@ -30,8 +32,6 @@ export const pythonProcessLimits = Object.freeze({
   checkedCalls: 1_000,
   /** Time allowed for a file's imports, in addition to the call's time limit. */
   importMs: 600_000,
-  /** How often a task that waits for a call checks whether earlier results are due to be flushed. */
-  flushMs: 50,
   /** An idle process exits after this long. A thread keeps up to `idlePerThread` of them, for maps that alternate. */
   idleMs: 10_000,
   idlePerThread: 2,

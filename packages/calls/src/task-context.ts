@@ -94,6 +94,15 @@ export interface BatchLimits {
   readonly answerBytes: number;
 }
 
+/** A batch that a Python process is running. */
+export interface RunningBatch {
+  /** Whether the current call has ended, so that it need not be waited for. */
+  hasAnswer(): boolean;
+  /** Returns the result of that call, or throws its error. */
+  takeAnswer(context: ProgramContext, inputs: readonly unknown[]): unknown;
+  stop(): Promise<void>;
+}
+
 /** Lets a Python process run the next calls of a task without a separate request for each. */
 export interface BatchSource {
   readonly limits: BatchLimits;
@@ -101,11 +110,8 @@ export interface BatchSource {
   following(
     most: number,
   ): readonly { readonly context: ProgramContext; readonly inputs: readonly unknown[] }[];
-  /**
-   * Stops the batch. Set while Python is running ahead of the task; the task must then either read all
-   * remaining answers or call this function.
-   */
-  stop: (() => Promise<void>) | undefined;
+  /** Set while Python runs ahead of the task, which must then either read all remaining answers or stop it. */
+  running: RunningBatch | undefined;
   /** True if the process died or was stopped, so that it may have started calls without answering them. */
   wasCutShort: boolean;
 }
@@ -191,6 +197,8 @@ export interface CallFiles {
   start(python?: object): void;
   /** @param process - the same object for all calls of one Python process */
   observe(process: object, files: ObservedFiles): void;
+  /** Whether the call replaces an earlier result, whose output files it may overwrite. */
+  readonly replaces: boolean;
   /** Whether programs are to run with the preloaded library. */
   readonly preloads: boolean;
   readonly overwriteLogs: OverwriteLogs;

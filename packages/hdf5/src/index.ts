@@ -61,9 +61,8 @@ export {
   type Nested,
 } from "./ndarray.js";
 export { PartialFile } from "./partial-file.js";
+export { PublishBatch, type PublishBatchOptions } from "./publish-batch.js";
 export {
-  PublishBatch,
-  type PublishBatchOptions,
   type PublishedFile,
   type PublishOptions,
   publishBytes,
@@ -104,4 +103,4 @@ export {
   type WrittenNode,
 } from "./tree.js";
 export { writeError } from "./write-errors.js";
-export type { PartHolder } from "./write-with-holder.js";
+export { type HeldLayout, heldLayout, type PartHolder } from "./write-with-holder.js";

@@ -8,7 +8,8 @@ import { temporaryFolder } from "./fixtures/temporary-folder.js";
 import { dataset, file } from "./index.js";
 import { isCompleteFile } from "./inspect-file.js";
 import { EAGER_FLUSH_MIN_BYTES } from "./limits.js";
-import { PublishBatch, type PublishedFile } from "./publish-file.js";
+import { PublishBatch } from "./publish-batch.js";
+import type { PublishedFile } from "./publish-file.js";
 import { isTemporaryName } from "./temporary-files.js";
 import { type BlockingFile, blockingCalls } from "./write-parts.js";
 
@@ -67,13 +68,13 @@ test("a file that cannot be written or named does not affect the others", async 
   expect(readdirSync(folder)).toEqual(["f_0.h5", "f_2.h5", "f_3.msgpack"]);
 });
 
-/** Holds back the outcome of each background flush, until the test calls its entry in the returned list. */
+/** Holds back the outcome of each background flush of a file, until the test calls its entry in the returned list. */
 function heldFlushes(): ((error: Error | null) => void)[] {
   const flushes: ((error: Error | null) => void)[] = [];
   const { open } = blockingCalls;
   const spy = vi.spyOn(blockingCalls, "open").mockImplementation((path, flags) => ({
     ...(open(path, flags) as BlockingFile),
-    syncInBackground: (done) => void flushes.push(done),
+    ...(flags !== "r" && { syncInBackground: (done) => void flushes.push(done) }),
   }));
   onTestFinished(() => spy.mockRestore());
   return flushes;

@@ -1,28 +1,21 @@
 // Publishes files atomically and durably: a file appears under its final name complete and flushed, or not at all.
 // If two writers publish the same name, the first wins unless `replace` is set. `publishFile` writes an HDF5 tree,
-// and `publishBytes` any content. `PublishBatch`, in the second half, is cheaper for many small files.
-import { randomBytes } from "node:crypto";
+// and `publishBytes` any content. `PublishBatch` is cheaper for many small files.
 import { dirname } from "node:path";
 import { encodeParts } from "./encode-file.js";
 import { type Part, totalPartBytes } from "./file-body.js";
 import { claimName, closeQuietly, measureFile, removeTemporary, syncFolder } from "./file-steps.js";
-import { EAGER_FLUSH_MIN_BYTES, WRITE_CALL_MAX_BYTES } from "./limits.js";
-import { openTemporary, type TemporaryFile } from "./temporary-files.js";
+import { openTemporary } from "./temporary-files.js";
 import type { GroupNode } from "./tree.js";
 import { writeError } from "./write-errors.js";
 import {
-  afterCall,
-  type BlockingFile,
   backgroundCalls,
-  blockingCalls,
   blockingExceptFlushes,
-  type MaybePromise,
   type OpenFile,
   type WriteResult,
   withBackgroundFlush,
   writeParts,
 } from "./write-parts.js";
-import { type PartHolder, writeWithHolder } from "./write-with-holder.js";
 
 export interface PublishOptions {
   /** Distinguishes the temporary files of attempts at one result, e.g. a run counter. Default 0. */
@@ -168,213 +161,4 @@ async function writeAndClose(
   // Network file systems report an exceeded quota on close, so errors here must propagate.
   await handle.close();
   return written;
-}
-
-// A batch writes several files, flushes them together, and then names them. If one file fails, the others
-// are unaffected.
-
-export interface PublishBatchOptions {
-  /** Distinguishes the temporary files of attempts at one result. Default 0. */
-  readonly attempt?: number | string;
-  /**
-   * Whether to fsync, so that published files and their names survive a power failure. Default true. If
-   * false, they survive only process crashes.
-   */
-  readonly syncs?: boolean;
-  /** Whether to fsync the folders. Defaults to `syncs`. If false, call {@link syncFolder} after the last batch. */
-  readonly syncsFolders?: boolean;
-}
-
-/** A file that has been written under a temporary name. */
-interface StagedFile {
-  readonly path: string;
-  readonly temporary: TemporaryFile<BlockingFile>;
-  readonly written: WriteResult;
-  /** Set once the file's flush has started. Resolves to its error, if any. */
-  readonly flushing: Promise<unknown> | undefined;
-}
-
-const isOneBlock = (parts: readonly Part[]): parts is readonly [Uint8Array] =>
-  parts.length === 1 && parts[0] instanceof Uint8Array && parts[0].length <= WRITE_CALL_MAX_BYTES;
-
-/**
- * Publishes several files together. For small files this is much cheaper than {@link publishFile}, because
- * the file system combines concurrent flushes. Each file appears atomically, and none appears before
- * `publish`.
- *
- * @example
- * const batch = new PublishBatch();
- * for (const i of [0, 1, 2]) {
- *   await batch.add(`out/f_${i}.h5`, file({ members: { result_0: dataset([i]) } }));
- * }
- * for (const outcome of await batch.publish()) {
- *   if (outcome.status === "rejected") console.log(outcome.reason);
- * }
- */
-export class PublishBatch {
-  readonly #attempt: number | string;
-  readonly #syncs: boolean;
-  readonly #syncsFolders: boolean;
-  #staged: StagedFile[] = [];
-  #bytes = 0;
-  readonly #folders = new Set<string>();
-
-  constructor(options: PublishBatchOptions = {}) {
-    const { attempt = 0, syncs = true, syncsFolders = syncs } = options;
-    this.#attempt = attempt;
-    this.#syncs = syncs;
-    this.#syncsFolders = syncsFolders;
-  }
-
-  /** The number of unpublished files. */
-  get size(): number {
-    return this.#staged.length;
-  }
-
-  /** The total size of the unpublished files. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
-  /**
-   * Writes an HDF5 file under a temporary name.
-   *
-   * @param path - the final name; its folder must exist
-   * @throws Hdf5Error as {@link publishFile} does, in which case the file is not added
-   */
-  add(path: string, root: GroupNode): Promise<void> {
-    return this.addBytes(path, encodeParts(root));
-  }
-
-  /**
-   * Like `add`, but for arbitrary bytes.
-   *
-   * @param holder - another process, which writes the parts that it holds
-   * @throws Hdf5Error
-   */
-  async addBytes(path: string, parts: readonly Part[], holder?: PartHolder): Promise<void> {
-    // Randomize the name, so that the `holder` process of an earlier, failed attempt cannot write here.
-    const attempt = holder ? `${this.#attempt}-${randomBytes(4).toString("hex")}` : this.#attempt;
-    try {
-      const temporary = openTemporary(path, attempt, blockingCalls) as StagedFile["temporary"];
-      try {
-        const { handle } = temporary;
-        let written: WriteResult;
-        if (holder !== undefined) written = await writeWithHolder(temporary, parts, holder);
-        else if (isOneBlock(parts)) written = handle.writeWhole(parts[0]);
-        else written = await writeParts(handle, parts);
-        const flushing =
-          this.#syncs && written.bytes >= EAGER_FLUSH_MIN_BYTES
-            ? new Promise((resolve) => handle.syncInBackground(resolve))
-            : undefined;
-        this.#staged.push({ path, temporary, written, flushing });
-        this.#bytes += written.bytes;
-      } catch (error) {
-        await closeQuietly(temporary.handle);
-        await removeTemporary(temporary.path, blockingCalls);
-        throw error;
-      }
-    } catch (error) {
-      throw writeError(path, totalPartBytes(parts), error);
-    }
-  }
-
-  /**
-   * Makes `publish` also fsync the folder of `path`, in case the process that wrote the file died before
-   * doing so.
-   */
-  keepName(path: string): void {
-    this.#folders.add(dirname(path));
-  }
-
-  /** Deletes the unpublished files. */
-  async discard(): Promise<void> {
-    this.#bytes = 0;
-    for (const { temporary, flushing } of this.#staged.splice(0)) {
-      await flushing;
-      await closeQuietly(temporary.handle);
-      await removeTemporary(temporary.path, blockingCalls);
-    }
-  }
-
-  /**
-   * Flushes all files and gives them their final names.
-   *
-   * @returns the file at each path, or the error that prevented publication, in the order of `add`
-   */
-  async publish(): Promise<PromiseSettledResult<PublishedFile>[]> {
-    const stagedFiles = this.#staged;
-    this.#staged = [];
-    this.#bytes = 0;
-    const flushErrors = await this.#flush(stagedFiles);
-    const outcomes: PromiseSettledResult<PublishedFile>[] = [];
-    for (const staged of stagedFiles) {
-      const { path, written } = staged;
-      try {
-        let published: boolean;
-        try {
-          const claim = this.#claimName(staged, flushErrors.get(staged));
-          published = claim === true || (await claim);
-        } finally {
-          removeTemporary(staged.temporary.path, blockingCalls);
-        }
-        this.keepName(path);
-        const value = { path, published, ...(published ? written : await measureFile(path)) };
-        outcomes.push({ status: "fulfilled", value });
-      } catch (error) {
-        outcomes.push({ status: "rejected", reason: writeError(path, written.bytes, error) });
-      }
-    }
-    const folderSyncFailure = await this.#syncFolders();
-    return outcomes.map((outcome, at) => {
-      if (outcome.status === "rejected" || folderSyncFailure === undefined) return outcome;
-      const { path, written } = stagedFiles[at] as StagedFile;
-      return {
-        status: "rejected",
-        reason: writeError(path, written.bytes, folderSyncFailure.error),
-      };
-    });
-  }
-
-  /** Flushes the files concurrently, and returns the error for each file that failed. */
-  #flush(stagedFiles: readonly StagedFile[]): Promise<ReadonlyMap<StagedFile, unknown>> {
-    const failures = new Map<StagedFile, unknown>();
-    return new Promise((resolve) => {
-      if (!this.#syncs || stagedFiles.length === 0) return resolve(failures);
-      let remainingCount = stagedFiles.length;
-      for (const staged of stagedFiles) {
-        const done = (error: unknown) => {
-          if (error != null) failures.set(staged, error);
-          if (--remainingCount === 0) resolve(failures);
-        };
-        const { handle } = staged.temporary;
-        if (staged.flushing !== undefined) void staged.flushing.then(done);
-        // Flush a single file synchronously, which is faster than using the thread pool.
-        else if (stagedFiles.length === 1) afterCall(handle.sync, done, done);
-        else handle.syncInBackground(done);
-      }
-    });
-  }
-
-  /** @returns false when the name was taken */
-  #claimName({ path, temporary }: StagedFile, flushError: unknown): MaybePromise<boolean> {
-    if (flushError !== undefined) {
-      return closeQuietly(temporary.handle).then(() => Promise.reject(flushError));
-    }
-    // Network file systems report an exceeded quota on close, so errors here must propagate.
-    temporary.handle.close();
-    return claimName({ temporary: temporary.path, path, replace: false }, blockingCalls);
-  }
-
-  async #syncFolders(): Promise<{ readonly error: unknown } | undefined> {
-    const folders = [...this.#folders];
-    this.#folders.clear();
-    if (!this.#syncsFolders) return undefined;
-    try {
-      for (const folder of folders) await syncFolder(folder, blockingCalls);
-      return undefined;
-    } catch (error) {
-      return { error };
-    }
-  }
 }

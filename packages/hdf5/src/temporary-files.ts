@@ -25,6 +25,17 @@ export function isTemporaryName(name: string): boolean {
   return /^\..+\.[0-9]+\.[^.]+\.tmp$/.test(name);
 }
 
+/** Asking for it takes a system call. A name that is out of date does no harm. */
+let host: string | undefined;
+
+/** Returns the name of a temporary file, without its ending `.tmp`. */
+export function temporaryStem(finalPath: string, attempt: number | string): string {
+  const name = basename(finalPath);
+  const folder = finalPath.slice(0, finalPath.lastIndexOf(name));
+  host ??= hostname();
+  return `${folder}.${name}.${host}.${pid}.${attempt}`;
+}
+
 /** Exclusively creates a temporary file in the folder of `finalPath`. */
 export function openTemporary<F extends OpenFile>(
   finalPath: string,
@@ -38,9 +49,7 @@ export function openTemporary<F extends OpenFile>(
       { attempt },
     );
   }
-  const name = basename(finalPath);
-  const folder = finalPath.slice(0, finalPath.lastIndexOf(name));
-  const stem = `${folder}.${name}.${hostname()}.${pid}.${attempt}`;
+  const stem = temporaryStem(finalPath, attempt);
   const tryName = (i: number): MaybePromise<TemporaryFile<F>> => {
     const path = i === 1 ? `${stem}.tmp` : `${stem}-${i}.tmp`;
     const onError = (error: unknown) => {

@@ -223,14 +223,14 @@ export interface BlockingFile extends OpenFile {
 }
 
 export interface FileCalls<F extends OpenFile = OpenFile> {
-  open(path: string, flags: "wx" | "r"): MaybePromise<F>;
+  open(path: string, flags: "wx" | "r" | "r+"): MaybePromise<F>;
   link(from: string, to: string): MaybePromise<void>;
   rename(from: string, to: string): MaybePromise<void>;
   unlink(path: string): MaybePromise<void>;
   stat(path: string): MaybePromise<FileId>;
 }
 
-async function openInBackground(path: string, flags: "wx" | "r"): Promise<OpenFile> {
+async function openInBackground(path: string, flags: string): Promise<OpenFile> {
   const handle = await open(path, flags);
   const copyFrom: CopyFrom = (range) => copyInKernel(range, handle.fd);
   return Object.assign(handle, { copyFrom });

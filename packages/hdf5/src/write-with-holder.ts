@@ -1,8 +1,9 @@
 // Writes a file together with another process (the holder) that has some of its bytes. The holder writes
-// its parts, and this process fills the gaps. publish-file.ts then flushes and names the file.
+// its parts, and this process fills the gaps. publish-batch.ts then flushes and names the file.
+import { randomUUID } from "node:crypto";
 import { crc32Combine } from "./crc32-combine.js";
 import type { Part } from "./file-body.js";
-import type { TemporaryFile } from "./temporary-files.js";
+import { temporaryStem } from "./temporary-files.js";
 import { type BlockingFile, type WriteResult, writeParts } from "./write-parts.js";
 
 /**
@@ -14,6 +15,7 @@ import { type BlockingFile, type WriteResult, writeParts } from "./write-parts.j
  * const holder = {
  *   holds: (one) => one.buffer === part.buffer,
  *   write: async () => undefined,
+ *   takeWritten: () => undefined,
  *   fetch: async () => void part.set([1, 2, 3]),
  * };
  * const batch = new PublishBatch();
@@ -28,31 +30,63 @@ export interface PartHolder {
    *
    * @returns the CRC-32 of each part, or undefined if the holder cannot open or resize the file
    */
-  write(
-    path: string,
-    size: number,
-    parts: readonly { readonly part: Uint8Array; readonly at: number }[],
-  ): Promise<readonly number[] | undefined>;
+  write(layout: HeldLayout): Promise<readonly number[] | undefined>;
+  /** Hands over the file with this final name, if the holder was given its layout in advance and has written it. */
+  takeWritten(path: string): WrittenAhead | undefined;
   /** Copies the holder's bytes into the local placeholders. */
   fetch(): Promise<void>;
 }
 
-/** Writes the parts into a temporary file, which must be empty. */
-export async function writeWithHolder(
-  { path, handle }: TemporaryFile<BlockingFile>,
+/** Where the held parts of a file belong. */
+export interface HeldLayout {
+  /** The file's final name, and the name under which it is written. */
+  readonly path: string;
+  readonly temporary: string;
+  readonly size: number;
+  readonly parts: readonly { readonly part: Uint8Array; readonly at: number }[];
+}
+
+type WrittenAhead = HeldLayout & { readonly checksums: readonly number[] };
+
+/**
+ * Returns the layout of a file for the holder, or undefined if that holds none of its parts.
+ *
+ * @example
+ * const part = new Uint8Array(3);
+ * heldLayout("out/bytes", [Uint8Array.of(1), part], { holds: (one) => one === part })?.parts[0]?.at; // 1
+ */
+export function heldLayout(
+  path: string,
   parts: readonly Part[],
-  holder: PartHolder,
-): Promise<WriteResult> {
-  const heldParts: { part: Uint8Array; at: number; index: number }[] = [];
+  holder: Pick<PartHolder, "holds">,
+): HeldLayout | undefined {
+  const heldParts: HeldLayout["parts"][number][] = [];
   let size = 0;
-  for (const [index, part] of parts.entries()) {
-    if (part instanceof Uint8Array && holder.holds(part)) heldParts.push({ part, at: size, index });
+  for (const part of parts) {
+    if (part instanceof Uint8Array && holder.holds(part)) heldParts.push({ part, at: size });
     size += part.length;
   }
-  if (heldParts.length === 0) return writeParts(handle, parts);
-  const checksums = await holder.write(path, size, heldParts);
+  if (heldParts.length === 0) return undefined;
+  // Randomize the name, so that the holder of an earlier, failed attempt cannot write here.
+  const temporary = `${temporaryStem(path, randomUUID().slice(0, 8))}.tmp`;
+  return { path, temporary, size, parts: heldParts };
+}
+
+const outline = ({ size, parts }: HeldLayout): string =>
+  [size, ...parts.flatMap(({ part, at }) => [at, part.byteOffset, part.length])].join();
+
+/** Writes the parts into a temporary file, which is empty unless the holder has written `ahead`. */
+export async function writeWithHolder(
+  handle: BlockingFile,
+  parts: readonly Part[],
+  held: { holder: PartHolder; layout: HeldLayout; ahead: WrittenAhead | undefined },
+): Promise<WriteResult> {
+  const { holder, layout, ahead } = held;
+  if (ahead !== undefined && outline(ahead) !== outline(layout))
+    throw new Error("the file does not fit the layout by which it was written; please report this");
+  const checksums = ahead?.checksums ?? (await holder.write(layout));
   // The size differs if the holder runs in a container with a writable overlay, and so wrote to a copy.
-  if (checksums === undefined || handle.size() !== size) {
+  if (checksums === undefined || handle.size() !== layout.size) {
     await holder.fetch();
     return writeParts(handle, parts);
   }
@@ -63,7 +97,8 @@ export async function writeWithHolder(
     bytes += written.bytes;
   };
   let from = 0;
-  for (const [k, { part, index }] of heldParts.entries()) {
+  for (const [k, { part }] of layout.parts.entries()) {
+    const index = parts.indexOf(part, from);
     add(await writeParts(handle.from(bytes), parts.slice(from, index)));
     add({ bytes: part.length, crc32: checksums[k] as number });
     from = index + 1;

@@ -48,12 +48,8 @@ export {
   PickleWriter,
   writePickle,
 } from "./pickle/write-pickle.js";
-export {
-  CallProcess,
-  type PackagePlace,
-  type ProcessFiles,
-  type ServedFunction,
-} from "./processes/call-process.js";
+export { CallProcess } from "./processes/call-process.js";
+export type { PackagePlace, ProcessFiles, ServedFunction } from "./processes/call-types.js";
 export {
   FunctionProcess,
   type FunctionProcessOptions,

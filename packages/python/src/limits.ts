@@ -10,6 +10,17 @@ export const pythonLimits = Object.freeze({
   pieces: 1_000_000,
   /** How long to wait for a dead process's last output, such as a crash trace. */
   finalOutputMs: 50,
+  /**
+   * The answers of quick calls collect in their pipe for up to `restMs`. A pipe holds some 250 writes or 200 kB, so the
+   * rest is expected to see at most `restCalls` answers and `restBytes`.
+   */
+  restMs: 8,
+  restCalls: 128,
+  restBytes: 64 * KiB,
+  /** Python gets the layouts of this many following calls with that of a result. */
+  layoutsAhead: 64,
+  /** Smaller pieces of a request are joined, since each write has a cost of its own. */
+  joinedBytes: 16 * KiB,
   /** The maximum size of one answer: a slab and its new buffers. */
   answerBytes: 16_384 * MiB,
   /** The largest single-task graph that is materialized without Python. */

@@ -5,7 +5,7 @@ import type { CallUsage } from "@acme/runs";
 import { ProcessTree, processStat } from "@acme/runtime";
 import { programLimits } from "./command-errors.js";
 
-/** Belongs to one process. Call `start` and `stop` around each call; a Python process has many such pairs. */
+/** Belongs to one process. Call `stop` after each of its calls, and `start` before those that are to be sampled. */
 export class UsageMeter {
   readonly #tree: ProcessTree;
   #timer: NodeJS.Timeout | undefined;
@@ -25,8 +25,6 @@ export class UsageMeter {
   }
 
   start(): this {
-    this.#peakBytes = 0;
-    this.#usesSrun = false;
     this.#scheduleSample(programLimits.firstSampleMs);
     return this;
   }
@@ -59,12 +57,15 @@ export class UsageMeter {
   stop(processUsage: CallUsage = {}): CallUsage {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    if (this.#usesSrun) return {};
-    const peakBytes = Math.max(this.#peakBytes, processUsage.peakBytes ?? 0) || undefined;
+    const [sampledBytes, usesSrun] = [this.#peakBytes, this.#usesSrun];
+    this.#peakBytes = 0;
+    this.#usesSrun = false;
+    if (usesSrun) return {};
+    const peakBytes = Math.max(sampledBytes, processUsage.peakBytes ?? 0) || undefined;
     if (processUsage.cpuMs === undefined) return { cpuMs: this.#sampledCpuMs, peakBytes };
     // Include running descendants, since a process pool may outlive the call. Very short calls skip this
     // slow search.
-    if (this.#peakBytes > 0 || this.#descendantsCpuMs > 0) {
+    if (sampledBytes > 0 || this.#descendantsCpuMs > 0) {
       this.#descendantsCpuMs = this.#tree.descendantsCpuMs();
     }
     const previousCpuMs = this.#cpuMs;

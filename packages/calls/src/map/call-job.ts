@@ -1,7 +1,7 @@
 // The types of what a worker receives with a task of a map: `CallJob` has the settings that all calls share (it is
 // not a batch job), and `SentCalls` the calls of this task. `ResultStore` is where the worker puts their results.
 
-import type { ArrayHolder, CallLayout, RunIdentity } from "@acme/runs/write";
+import type { ArrayHolder, CallLayout, ResultFiles, RunIdentity } from "@acme/runs/write";
 import type { CallShare } from "../call-variables.js";
 import type { DeclaredFiles } from "../command/declared-files.js";
 import type { PythonReport } from "../python/python-result.js";
@@ -64,12 +64,17 @@ export interface ResultStore {
   /** @param holder - holds the data of the value's large arrays; only passed if `takesHeldArrays` is set */
   put(index: number, value: unknown, holder?: ArrayHolder): unknown;
   readonly takesHeldArrays?: boolean;
+  /** Returns where the holder has to write the arrays of later calls, if their results look like this one. */
+  layOut?: ResultFiles["layOut"];
   /** The total size of the values returned by `put`, for stores that return large values. */
   readonly bytes?: number;
   /** Whether buffered results should be flushed now, because of their amount or age. */
   readonly isDue?: boolean;
-  /** Publishes the buffered results, and returns the outcome for each in the order of `put`. */
-  flush?(): Promise<readonly PromiseSettledResult<unknown>[]>;
+  /**
+   * Publishes the buffered results, and returns the outcome for each in the order of `put`. They are published
+   * only if `after` resolves.
+   */
+  flush?(after: Promise<void>): Promise<readonly PromiseSettledResult<unknown>[]>;
   /** Drops the buffered results. */
   discard?(): Promise<void>;
 }

@@ -43,6 +43,16 @@ export class QueuedCall {
     return this.#storedResult.value;
   }
 
+  /**
+   * Makes the call part of a batch. An earlier attempt ran the calls in the same order, and has no result of the
+   * batch's first call. So none is looked for.
+   */
+  join(): void {
+    this.prepare();
+    this.#storedResult = { value: undefined };
+    this.context.files?.join();
+  }
+
   /** @throws DeclaredFileError if a file that the call needs is missing */
   prepare(): void {
     if (this.#isPrepared) return;
@@ -51,14 +61,21 @@ export class QueuedCall {
     const pathContext = { inputs: this.inputs, facts: this.context };
     this.checkOutputs =
       declared && watchDeclaredFiles(declared, { ...pathContext, folder: declared.folder });
-    this.context.files = watch?.begin(this.context.taskId, pathContext, this.callArgs);
+    this.context.files = watch?.begin(this.context.taskId, pathContext, this.#namingArgs());
     this.#isPrepared = true;
+  }
+
+  /** The call's own arguments, without the references to Python's pickles, which name no file. */
+  #namingArgs(): readonly unknown[] {
+    const { isLabelled, arguments: sources } = this.#rules.layout;
+    if (!isLabelled) return this.callArgs;
+    return sources.flatMap((source) => (source.from === "own" ? [this.callArgs[source.at]] : []));
   }
 }
 
 /** The calls of one task. The task `select`s each in turn, and ends with `close`. Python uses `following` to batch. */
 export class CallQueue implements BatchSource {
-  stop: BatchSource["stop"];
+  running: BatchSource["running"];
   wasCutShort = false;
   readonly #rows: readonly CallRow[];
   readonly #rules: QueueRules;
@@ -80,6 +97,10 @@ export class CallQueue implements BatchSource {
     return call;
   }
 
+  get length(): number {
+    return this.#rows.length;
+  }
+
   get limits(): BatchLimits {
     return this.#rules.remaining();
   }
@@ -92,12 +113,18 @@ export class CallQueue implements BatchSource {
       if (!tryJoinBatch(call)) break;
       calls.push(call);
     }
+    this.#rules.watch?.writeStarts();
     return calls;
+  }
+
+  /** Returns the numbers of the calls after the current one. */
+  followingIds(count: number): number[] {
+    return this.#rows.slice(this.#position + 1, this.#position + 1 + count).map(([id]) => id);
   }
 
   /** Stops a batch that is still running, or else records that the remaining calls have not started. */
   async close(): Promise<void> {
-    if (this.stop !== undefined) await this.stop();
+    if (this.running !== undefined) await this.running.stop();
     else if (!this.wasCutShort) {
       for (const { context } of this.#preparedCalls.values()) context.files?.withdraw();
     }
@@ -117,13 +144,7 @@ export class CallQueue implements BatchSource {
  */
 function tryJoinBatch(call: QueuedCall): boolean {
   try {
-    const storedResult = call.find();
-    if (storedResult !== undefined) {
-      Promise.resolve(storedResult).catch(() => {});
-      return false;
-    }
-    call.prepare();
-    call.context.files?.start();
+    call.join();
     return true;
   } catch {
     return false;

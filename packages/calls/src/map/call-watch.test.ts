@@ -34,7 +34,7 @@ function lineAfterTests(count: number): AttemptLine {
   const records = { text, env: {}, startMs: Date.now() };
   call.observe({}, { isImport: false, records, modules: [], wroteNothing: false });
   call.succeed(1);
-  watch.flush();
+  void watch.flush();
   const [name = ""] = readdirSync(folder);
   return JSON.parse(readFileSync(join(folder, name), "utf8").replaceAll(`${cwd}/`, ""));
 }

@@ -2,14 +2,7 @@
 // compares these records with the current state to find outdated results. Start at `TaskWatch.begin`, which creates
 // a `CallWatch` for each call. Its `succeed` rejects a value that is built on an outdated or overwritten file.
 import { relative } from "node:path";
-import {
-  appendObserved,
-  type FileStamp,
-  rerunLimits,
-  type StaleOutput,
-  stampFrom,
-  statOf,
-} from "@acme/runs/write";
+import { type FileStamp, rerunLimits, type StaleOutput, stampFrom, statOf } from "@acme/runs/write";
 import { getOrInsert } from "@acme/runtime/values";
 import { type CallPathContext, filesOf, fillPatterns } from "../command/declared-files.js";
 import { StaleOutputError, VariableLostError } from "../errors.js";
@@ -87,13 +80,14 @@ export class TaskWatch {
     );
   }
 
-  /**
-   * Writes the collected observations. Call this before publishing the results.
-   *
-   * @throws errors of the file system
-   */
-  flush(): void {
-    this.#session.flush();
+  /** Writes the collected observations. Results may be published once this has resolved. */
+  flush(): Promise<void> {
+    return this.#session.flush();
+  }
+
+  /** Records the start of the calls that have joined a batch. @throws errors of the file system */
+  writeStarts(): void {
+    this.#session.writeStarts();
   }
 
   close(): void {
@@ -116,14 +110,24 @@ export class CallWatch implements CallFiles {
   /** The Python process of the call, once that has imported the function. */
   #python: ProcessWatch | undefined;
   readonly #lines: AttemptLines;
-  readonly unfinished: UnfinishedAttempt;
+  #unfinished: UnfinishedAttempt | undefined;
 
   constructor(session: SessionWatch, call: WatchedCall, recorder: NodeRecorder | undefined) {
     this.#session = session;
     this.#call = call;
     this.#recorder = recorder;
     this.#lines = new AttemptLines(session, call);
-    this.unfinished = new UnfinishedAttempt(session, call.id, (all) => this.#activitySoFar(all));
+  }
+
+  /** Made on first use, since most calls of a batch have ended before the task gets to them. */
+  get unfinished(): UnfinishedAttempt {
+    const evaluate = (all: readonly CallRecords[]) => this.#activitySoFar(all);
+    this.#unfinished ??= new UnfinishedAttempt(this.#session, this.#call.id, evaluate);
+    return this.#unfinished;
+  }
+
+  get replaces(): boolean {
+    return this.#session.rules.replaces;
   }
 
   get preloads(): boolean {
@@ -140,6 +144,7 @@ export class CallWatch implements CallFiles {
   }
 
   follow(pid: number | undefined, read: () => CallRecords): () => void {
+    if (this.#attempt !== undefined) this.unfinished.start(this.#recorder);
     return this.unfinished.follow(pid, read);
   }
 
@@ -174,12 +179,15 @@ export class CallWatch implements CallFiles {
 
   start(python?: object): void {
     this.#python ??= python && pythonProcesses.get(python);
-    const { folder, revision, replaces, lookedMs } = this.#session.rules;
+    this.join();
+    this.#session.writeStarts();
+  }
+
+  /** Like `start`, for a later call of a batch. `TaskWatch.writeStarts` must follow before the batch is sent. */
+  join(): void {
+    const { revision, replaces, lookedMs } = this.#session.rules;
     if (this.#attempt !== undefined) return;
-    // Write this line immediately: the call may be killed, or its node lost, halfway through rewriting its
-    // outputs.
-    if (replaces)
-      appendObserved(folder, [{ state: "started", i: this.#call.id, revision }], { syncs: false });
+    if (replaces) this.#session.addStart({ state: "started", i: this.#call.id, revision });
     const named = new Map<string, FileStamp | undefined>();
     for (const path of this.#call.paths) {
       const stats = statOf(path);
@@ -189,8 +197,8 @@ export class CallWatch implements CallFiles {
         named.set(path, stampFrom(path, stats));
     }
     this.#attempt = { startMs: Date.now(), named };
-    this.unfinished.start(this.#recorder);
     if (this.#recorder === undefined || executor === undefined) return;
+    this.unfinished.start(this.#recorder);
     const text = this.#recorder.takeOutside();
     if (text !== "")
       this.#recordImport(
@@ -202,7 +210,7 @@ export class CallWatch implements CallFiles {
 
   /** Records that the batch ended before this call started, so that its earlier outputs are intact. */
   withdraw(): void {
-    this.unfinished.stop();
+    this.#unfinished?.stop();
     const { revision, replaces } = this.#session.rules;
     if (this.#attempt && replaces)
       this.#session.record({ state: "untouched", i: this.#call.id, revision });
@@ -300,7 +308,7 @@ export class CallWatch implements CallFiles {
     this.#lines.record(attempt, stale.length === 0 ? "succeeded" : "failed", value, stale);
     const [first] = stale;
     if (first !== undefined) throw new StaleOutputError(this.#displayPaths(stale), first.reason);
-    this.unfinished.remove();
+    this.#unfinished?.remove();
   }
 
   #staleOutputsUsed(activity: FileActivity | undefined, process: ProcessWatch | undefined) {
@@ -331,7 +339,7 @@ export class CallWatch implements CallFiles {
   #finish(): Attempt | undefined {
     const attempt = this.#attempt;
     this.#attempt = undefined;
-    this.unfinished.stop();
+    this.#unfinished?.stop();
     if (attempt === undefined) return undefined;
     if (this.#recorder !== undefined) this.#takeExecutorRecords(attempt, this.#recorder);
     if (attempt.records !== undefined)

@@ -22,7 +22,7 @@ export async function runTaskCalls(
   const calls = new TaskCalls(job, sent, shared, store);
   const resetVariables = job.share && setCallVariables(job.share);
   try {
-    await calls.run(sent);
+    await calls.run();
   } finally {
     resetVariables?.();
     // Flush even if the task ends early, so that its finished calls need not be repeated.

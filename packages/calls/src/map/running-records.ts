@@ -28,8 +28,9 @@ export class RunningRecords {
     this.#write = write;
   }
 
-  /** @param recorder - present if the call is a JavaScript function */
+  /** Does nothing if it has started. @param recorder - present if the call is a JavaScript function */
   start(recorder: NodeRecorder | undefined): void {
+    if (this.#timer !== undefined) return;
     this.#startMs = Date.now();
     this.#recorder = recorder;
     this.#timer = setInterval(() => this.#writeIfDue(), runningRecordLimits.tickMs).unref();

@@ -1,4 +1,4 @@
-// Records what calls depend on, so that a later run can tell which results are outdated. Each worker thread has
+// Records what calls depend on, so that a later run can tell which results are outdated. Each slot has
 // one `SessionWatch` per session (a start or resume of a run), which `sessionWatch` returns. It turns raw file
 // accesses into dependencies (`activityOf`), notices calls that overwrite each other's files (`disturbanceOf`),
 // stores what many calls share only once (`new…Entry`, `toLists`), and writes it all before the results (`flush`).
@@ -17,6 +17,7 @@ import {
   type StaleOutput,
   stampOf,
 } from "@acme/runs/write";
+import { perSlot } from "@acme/runtime/task";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import type { DeclaredFiles } from "../command/declared-files.js";
 import type { CommandSpec } from "../command/program-result.js";
@@ -55,7 +56,7 @@ export interface WatchRules {
   readonly replaces: boolean;
   /** Whether programs and Python run with the preloaded library. */
   readonly preloads: boolean;
-  /** How many entries each call may store, before it draws on the thread's reserve. */
+  /** How many entries each call may store, before it draws on the slot's reserve. */
   readonly entriesPerCall: number;
   /** The files that appear in every call's arguments. */
   readonly shared: readonly string[];
@@ -71,15 +72,16 @@ export interface WatchRules {
   readonly declared: DeclaredFiles | undefined;
 }
 
-/** A thread usually works for one session, or for a few that alternate. */
-const sessions = new Map<string, SessionWatch>();
+/** A slot usually works for one session, or for a few that alternate. */
+const slotSessions = perSlot(() => new Map<string, SessionWatch>());
 
 const sessionKey = ({ folder, revision, lookedMs }: WatchRules): string =>
   `${lookedMs} ${revision} ${folder}`;
 
-export const isNewSession = (rules: WatchRules): boolean => !sessions.has(sessionKey(rules));
+export const isNewSession = (rules: WatchRules): boolean => !slotSessions().has(sessionKey(rules));
 
 export function sessionWatch(rules: WatchRules): SessionWatch {
+  const sessions = slotSessions();
   const watch = getOrInsert(sessions, sessionKey(rules), () => new SessionWatch(rules));
   if (sessions.size > observerLimits.cachedSessions)
     sessions.delete(sessions.keys().next().value as string);
@@ -98,9 +100,12 @@ export class SessionWatch {
   /** The ids of the lists that are stored, by their hash. */
   readonly #listIds = new Map<string, string>();
   readonly #commonKeys = new Set<string>();
-  /** How many entries this thread may still store for calls that exceed `entriesPerCall`. */
+  /** How many entries this slot may still store for calls that exceed `entriesPerCall`. */
   #reserve: number = observerLimits.spareEntries;
   #lines: ObservedLine[] = [];
+  #starts: ObservedLine[] = [];
+  /** Resolves when the lines that were written last are on disk, or are to be written again. */
+  #synced: Promise<unknown> | undefined;
 
   constructor(rules: WatchRules) {
     this.rules = rules;
@@ -157,7 +162,7 @@ export class SessionWatch {
     );
   }
 
-  /** Returns the entries for what this thread has not recorded yet. */
+  /** Returns the entries for what this slot has not recorded yet. */
   newCommonEntries({ variables, software, executed }: CommonUse): Dependency[] {
     const { searchPath } = this.rules;
     const entries: Dependency[] = [];
@@ -182,7 +187,7 @@ export class SessionWatch {
     return entries;
   }
 
-  /** Returns the entry for a module, unless this thread has recorded it. A stored module has no hash of its own. */
+  /** Returns the entry for a module, unless this slot has recorded it. A stored module has no hash of its own. */
   newModuleEntry(path: string, sha256 = this.rules.sources.get(path)): Dependency[] {
     return sha256 !== undefined && this.#isNew(`module ${sha256}`, path)
       ? [["module", path, sha256]]
@@ -250,15 +255,42 @@ export class SessionWatch {
     this.#lines.push(line);
   }
 
+  addStart(line: ObservedLine): void {
+    this.#starts.push(line);
+  }
+
   /**
-   * Writes the collected lines. Call this before publishing the results.
+   * Writes the added starts. Do so before their calls run: a call may be killed, or its node lost, halfway through
+   * rewriting its outputs.
    *
    * @throws errors of the file system
    */
-  flush(): void {
-    if (this.#lines.length === 0) return;
-    appendObserved(this.rules.folder, this.#lines, this.rules);
+  writeStarts(): void {
+    if (this.#starts.length > 0)
+      void appendObserved(this.rules.folder, this.#starts.splice(0), { syncs: false });
+  }
+
+  /**
+   * Writes the collected lines, and begins to sync them.
+   *
+   * @throws errors of the file system
+   */
+  write(): Promise<void> | undefined {
+    const lines = this.#lines;
+    if (lines.length === 0) return undefined;
+    const syncing = appendObserved(this.rules.folder, lines, this.rules);
     // After an error the lines stay, because later ones refer to them.
     this.#lines = [];
+    const keep = () => {
+      this.#lines = [...lines, ...this.#lines];
+    };
+    this.#synced = syncing && Promise.all([this.#synced, syncing.catch(keep)]).then(() => {});
+    return syncing;
+  }
+
+  /** Resolves when all collected lines are on disk. @throws errors of the file system */
+  async flush(): Promise<void> {
+    if (this.#synced !== undefined) await this.#synced;
+    await this.write();
   }
 }

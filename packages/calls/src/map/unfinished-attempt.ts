@@ -105,7 +105,7 @@ export class UnfinishedAttempt {
     // A thread records these only once, so they must not be in a line that is replaced.
     const common = [...(process?.takeCommon(session) ?? []), ...session.newCommonEntries(activity)];
     if (common.length > 0) session.record({ ...head, common });
-    session.flush();
+    session.write();
     const kept: readonly Dependency[] = process?.persistent.entries ?? [];
     const line: AttemptLine = {
       ...head,

@@ -25,7 +25,7 @@ export type PythonResult = readonly [
 ];
 
 /** What a Python call returns. Only the script on Dask's workers adds the duration. */
-export type PythonReport = readonly [...PythonResult, shown: string, durationMs?: number];
+export type PythonReport = readonly [...PythonResult, shown?: string, durationMs?: number];
 
 type TypedResult = [PythonTypes, string[], unknown[], ReturnedKind];
 

@@ -51,10 +51,8 @@ export function buildCallRequest(
   // labels.
   const args = "pickled" in spec.served ? positional.slice(-1) : positional;
   const environment = callEnvironment(context);
-  const keywords = { ...spec.keywords, ...callKeywords };
-  const { repeat = context.seed, holdArrays } = context;
-  const flags = { holdsArrays: holdArrays !== undefined, mayBeKilled: context.start && true };
-  return { args, keywords, environment, repeat, ...flags };
+  const keywords = callKeywords ? { ...spec.keywords, ...callKeywords } : spec.keywords;
+  return { args, keywords, environment, repeat: context.repeat ?? context.seed };
 }
 
 /** Returns the environment variables that identify a call. */

@@ -3,26 +3,18 @@
 // Start at `use`. Like a program, it is stopped together with its descendants. `process-pool.ts` chooses the
 // process for a call.
 import { existsSync } from "node:fs";
-import { CallProcess, type HeldArrays, PythonException } from "@acme/python";
+import { CallProcess, type HeldArrays } from "@acme/python";
 import { onAbort, standardError } from "@acme/runtime";
 import { runningTask, slotEnv } from "@acme/runtime/task";
 import { callVariablesText } from "../call-variables.js";
 import { programLimits } from "../command/command-errors.js";
 import { GroupGuard, ProcessGroup } from "../command/process-group.js";
-import { UsageMeter } from "../command/usage-meter.js";
-import { isOutOfMemory } from "../errors.js";
 import { pythonProcessLimits } from "../limits.js";
 import { ObservedStart } from "../observe/observed-start.js";
-import type { ObservedFiles, ProgramContext } from "../task-context.js";
+import type { ProgramContext, RunningBatch } from "../task-context.js";
 import { KeptProcess, usesGpu } from "./kept-process.js";
-import { ProcessGrowth } from "./process-growth.js";
-import {
-  anyCode,
-  buildCallRequest,
-  callMemoryBytes,
-  type PythonSpec,
-  packagesOf,
-} from "./python-spec.js";
+import { ProcessCalls } from "./process-calls.js";
+import { anyCode, type PythonSpec, packagesOf } from "./python-spec.js";
 
 export type ProcessCallback<T> = (process: SlotProcess, context: ProgramContext) => Promise<T>;
 
@@ -38,38 +30,24 @@ export interface ThreadProcesses {
   refusal?: { readonly reuse: string | undefined; readonly reason: string } | undefined;
 }
 
-/** Also recognizes a `MemoryError`, which Python raises under an address space limit or on a GPU. */
-const isMemoryError = (error: Error): boolean =>
-  isOutOfMemory(error) || (error instanceof PythonException && error.name.endsWith("MemoryError"));
-
 export class SlotProcess {
   readonly #thread: ThreadProcesses;
   readonly #variables = callVariablesText();
   #startMs: number;
-  #spec: PythonSpec;
   readonly #python: CallProcess;
   readonly #observation: ObservedStart;
   readonly #guard = GroupGuard.acquire();
   readonly #group: ProcessGroup | undefined;
-  readonly #meter: UsageMeter;
+  readonly #calls: ProcessCalls;
   readonly #graceMs: number;
   /** The context of the current or latest call, whose log receives the process's output. */
   #context: ProgramContext;
-  readonly #growth = new ProcessGrowth();
   /** Tells the executor that it need not wait for this process any more. */
   readonly #releaseExecutor: (() => void) | undefined;
   /** Set while this process is a spare. Resolves to whether its imports succeeded. */
   #preparing: Promise<boolean> | undefined;
-  /** Describes the packages whose versions differ from the kernel's, until the user is warned. */
-  readonly #mismatches: string[] = [];
-  /** Present if the process may serve further maps. */
-  #kept: KeptProcess | undefined;
   #isReused = false;
   #isLoaded = false;
-  /** The calls of all its maps. */
-  #callCount = 0;
-  /** True if this process must not run another call. */
-  #mustRetire = false;
   #ended: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
 
@@ -80,7 +58,6 @@ export class SlotProcess {
   ) {
     this.#thread = thread;
     this.#startMs = startMs;
-    this.#spec = spec;
     this.#context = context;
     this.#graceMs = context.gracePeriodMs ?? programLimits.gracePeriodMs;
     const isInUserProcess = runningTask() === undefined;
@@ -103,13 +80,17 @@ export class SlotProcess {
         isInUserProcess ? standardError.write(bytes.toString()) : this.#context.write?.(bytes),
     });
     const { pid } = this.#python;
-    this.#meter = new UsageMeter(pid ?? 0);
+    this.#calls = new ProcessCalls(spec, this.#python, this.#observation);
     this.#group = pid === undefined ? undefined : new ProcessGroup(pid, this.#guard, this.#graceMs);
     // Allow two grace periods: one for the process, and one for any children that outlive it.
     this.#releaseExecutor = runningTask()?.beforeExecutorEnds?.(
       (mayStay) => (mayStay ? this.#endMap() : this.close()),
       2 * this.#graceMs,
     );
+  }
+
+  get #spec(): PythonSpec {
+    return this.#calls.spec;
   }
 
   /** Makes this process a spare, which imports the installed packages ahead of its map. */
@@ -139,7 +120,7 @@ export class SlotProcess {
       return false;
     }
     this.#preparing = undefined;
-    this.#spec = spec;
+    this.#calls.spec = spec;
     this.#startMs = startMs;
     return true;
   }
@@ -161,7 +142,7 @@ export class SlotProcess {
 
   /** False as long as its map may still send calls. */
   get hasEndedMap(): boolean {
-    return this.#kept?.isUnloaded === true;
+    return this.#calls.kept?.isUnloaded === true;
   }
 
   get awaitsNextMap(): boolean {
@@ -169,7 +150,7 @@ export class SlotProcess {
   }
 
   isOutdatedIn(round: number): boolean {
-    return this.isIdle && this.#kept?.isOutdatedIn(round) === true;
+    return this.isIdle && this.#calls.kept?.isOutdatedIn(round) === true;
   }
 
   get keptBytes(): number {
@@ -181,7 +162,7 @@ export class SlotProcess {
   }
 
   mayServe({ reuse }: PythonSpec): boolean {
-    return this.#kept !== undefined && (reuse === anyCode || reuse === this.#spec.reuse);
+    return this.#calls.kept !== undefined && (reuse === anyCode || reuse === this.#spec.reuse);
   }
 
   /** Assigns this kept process to another map. If that is not safe, lets it exit and returns false. */
@@ -196,7 +177,7 @@ export class SlotProcess {
     stopListening?.();
     if (!canServe) return false;
     this.#isReused = true;
-    this.#spec = spec;
+    this.#calls.spec = spec;
     this.#startMs = startMs;
     this.#isLoaded = false;
     return true;
@@ -205,16 +186,16 @@ export class SlotProcess {
   /** Returns why the process cannot serve this map, if it cannot. */
   async #resetFor(spec: PythonSpec, context: ProgramContext): Promise<string | undefined> {
     if (!this.#wasStartedFor(spec, context)) return "this map starts Python differently";
-    if (this.#callCount >= (spec.callsPerProcess ?? Infinity)) return "it has made enough calls";
-    return await this.#kept?.reset(spec, context.files !== undefined);
+    if (this.#calls.count >= (spec.callsPerProcess ?? Infinity)) return "it has made enough calls";
+    return await this.#calls.kept?.reset(spec, context.files !== undefined);
   }
 
   /** Unloads the map of an idle process, which then waits for the next map or else exits. */
   async #endMap(): Promise<void> {
     if (!this.isIdle || this.#spec.reuse === anyCode) return this.#ended;
-    if (this.#kept === undefined) return this.close();
+    if (this.#calls.kept === undefined) return this.close();
     if (!this.hasEndedMap) this.#closeAfter(pythonProcessLimits.keptMs);
-    const reason = await this.#kept.unload();
+    const reason = await this.#calls.kept.unload();
     if (reason === undefined) return;
     this.#thread.refusal = { reuse: this.#spec.reuse, reason };
     await this.close();
@@ -248,14 +229,12 @@ export class SlotProcess {
     let heldArrays: HeldArrays | undefined;
     try {
       if (!this.#isLoaded) await this.#load(context);
-      this.#meter.start();
+      this.#calls.meter.start();
       const value = await use(this, context);
       heldArrays = this.#python.held;
       return value;
     } finally {
-      this.#warnOfMismatches();
-      const { usage, copiedStates } = this.#python;
-      context.usage = { ...this.#meter.stop(usage), ...(copiedStates && { copiedStates }) };
+      this.#calls.reportUsage(context);
       const finish = () => {
         for (const stopListening of unsubscribers) stopListening?.();
         return this.#afterUse(signal);
@@ -271,23 +250,23 @@ export class SlotProcess {
   async #load(context: ProgramContext): Promise<void> {
     const { served, cwd, reuse } = this.#spec;
     if (reuse !== undefined)
-      this.#kept ??= new KeptProcess(this.#python, cwd, this.#graceMs, () =>
-        this.#collectFiles(false),
+      this.#calls.kept ??= new KeptProcess(this.#python, cwd, this.#graceMs, () =>
+        this.#calls.collectFiles(false),
       );
-    this.#kept?.beginMap(this.#spec);
+    this.#calls.kept?.beginMap(this.#spec);
     try {
-      await this.#python.load(served, reuse === anyCode ? reuse : this.#kept && "same code");
+      await this.#python.load(served, reuse === anyCode ? reuse : this.#calls.kept && "same code");
     } catch (error) {
       // An initializer or a module may work only once in a process.
       if (this.#isReused && !context.signal.aborted)
         Object.assign(context, { needsNewProcess: true, cannotRepeat: !this.#python.hasEnded });
       throw error;
     } finally {
-      this.#reportFiles(true);
+      this.#calls.reportFiles(context, true);
     }
     this.#isLoaded = true;
     context.setUpMs = (context.setUpMs ?? 0) + performance.now() - this.#startMs;
-    this.#meter.stop(this.#python.usage);
+    this.#calls.meter.stop(this.#python.usage);
   }
 
   async #afterUse(signal: AbortSignal): Promise<void> {
@@ -296,117 +275,37 @@ export class SlotProcess {
     const hasEnded = !this.#isLoaded || this.#python.hasEnded || signal.aborted;
     const isRunningAhead = !hasEnded && this.#python.hasMoreAnswers;
     if (batch !== undefined) {
-      batch.stop = isRunningAhead ? this.#stopBatch : undefined;
+      batch.running = isRunningAhead ? this.#runningBatch : undefined;
       batch.wasCutShort ||= hasEnded;
     }
     if (hasEnded) await this.#terminate();
     else if (isRunningAhead) this.#thread.idle.set(this.#spec.id, this);
-    else if (this.#mustRetire) this.#retire();
+    else if (this.#calls.mustRetire) this.#retire();
     else this.#returnToPool();
   }
 
-  readonly #stopBatch = (): Promise<void> => {
-    this.#thread.idle.delete(this.#spec.id);
-    runningTask()?.cleansUp?.(this.#graceMs);
-    return this.#terminate();
+  readonly #runningBatch: RunningBatch = {
+    hasAnswer: () => this.#python.hasAnswer,
+    takeAnswer: (context, inputs) => {
+      this.#context = context;
+      try {
+        return this.#calls.take(context, inputs);
+      } finally {
+        this.#calls.reportUsage(context);
+        const { held } = this.#python;
+        if (held !== undefined) context.holdArrays?.(held, () => this.#python.release());
+      }
+    },
+    stop: () => {
+      this.#thread.idle.delete(this.#spec.id);
+      runningTask()?.cleansUp?.(this.#graceMs);
+      return this.#terminate();
+    },
   };
 
-  /** Sends a call together with those that may follow it in this process. */
-  #sendBatch(inputs: readonly unknown[]): Promise<unknown> {
-    const spec = this.#spec;
-    const { batch } = this.#context;
-    const { callsPerProcess = Number.POSITIVE_INFINITY } = spec;
-    const keptBytes = this.#growth.replaceThresholdBytes(callMemoryBytes(this.#spec));
-    // Batch calls only while memory use is steady. The first call sets the baseline, and a process that has
-    // grown may have to be replaced after any call.
-    const isSteady = this.#callCount > 1 && this.keptBytes < keptBytes;
-    const maxBatchSize =
-      isSteady && this.#python.takesBatches ? callsPerProcess - this.#callCount : 0;
-    const nextCalls = batch
-      ?.following(maxBatchSize)
-      .map((one) => buildCallRequest(spec, one.inputs, one.context));
-    const firstCall = buildCallRequest(spec, inputs, this.#context);
-    return this.#python.call(firstCall, nextCalls, { ...batch?.limits, keptBytes });
-  }
-
-  /** Runs one call inside `use`, and decides whether the process must be replaced afterwards. */
-  async call(inputs: readonly unknown[]): Promise<unknown> {
-    const context = this.#context;
-    context.files?.start(this);
-    const unfollow = context.files?.follow(this.#python.pid, () => this.#observation.peek());
-    this.#callCount += 1;
-    this.#mustRetire = this.#callCount === this.#spec.callsPerProcess;
-    try {
-      return await (this.#python.hasMoreAnswers
-        ? this.#python.nextAnswer()
-        : this.#sendBatch(inputs));
-    } catch (error) {
-      if (this.#callCount > 1 && !context.signal.aborted && isMemoryError(error as Error)) {
-        this.#mustRetire = true;
-        context.needsNewProcess = true;
-        context.warn?.(
-          "it probably ran out of memory in a Python process that had made earlier calls, and was started " +
-            "again in a new one",
-        );
-      } else if (this.#python.isDueToReuse) {
-        this.#mustRetire = true;
-        Object.assign(context, { needsNewProcess: true, cannotRepeat: true });
-      }
-      throw error;
-    } finally {
-      unfollow?.();
-      context.pythonMs = this.#python.durationMs;
-      context.warned = this.#python.warned;
-      this.#reportFiles(false, inputs);
-      if (!this.#mustRetire && !this.#python.hasEnded && this.#hasGrownTooLarge()) {
-        this.#mustRetire = true;
-        context.warn?.(
-          "the Python process was replaced afterwards, because earlier calls had left much memory " +
-            "in use; global variables are reset",
-        );
-      }
-    }
-  }
-
-  /** Returns the files that Python used. A crashed process reports none, and may have written to any file. */
-  #collectFiles(isImport: boolean): ObservedFiles {
-    const { records: text = "", times, project, hasLibrary, ...files } = this.#python.files ?? {};
-    const start = this.#observation.describe();
-    // A wrapper may have started the interpreter without the library.
-    const gap = hasLibrary === false ? "Python was started without the library" : undefined;
-    const startMs = times?.startMs ?? Date.now();
-    const records = isImport
-      ? { ...start, text: start.text + text, unavailable: start.unavailable ?? gap, project }
-      : { text, env: start.env, startMs };
-    return { modules: [], wroteNothing: false, ...files, records, isImport };
-  }
-
-  #reportFiles(isImport: boolean, inputs?: readonly unknown[]): void {
-    const observed = this.#collectFiles(isImport);
-    const { files: watch } = this.#context;
-    const unrecorded = watch && isImport ? this.#kept?.reads.takeUnrecorded() : undefined;
-    this.#kept?.reads.addFiles(observed, this.#spec.served, watch !== undefined, inputs);
-    watch?.observe(this, { ...observed, unrecorded });
-    for (const { name, inCall, inKernel } of this.#python.files?.mismatches ?? []) {
-      this.#mismatches.push(`${name} ${inCall} where the kernel has loaded ${inKernel}`);
-    }
-  }
-
-  /** Warns after a call or a failed import. One text covers both, since only a call's first warning is shown. */
-  #warnOfMismatches(): void {
-    if (this.#mismatches.length === 0) return;
-    this.#context.warn?.(
-      `it imported ${this.#mismatches.splice(0).sort().join(", ")}, so results may differ from a ` +
-        "loop's: restart the kernel if you have installed packages since it started, or else " +
-        `install the kernel's versions for ${this.#spec.executable}`,
-    );
-  }
-
-  #hasGrownTooLarge(): boolean {
-    const { usage } = this.#python;
-    if (usage === undefined) return false;
-    this.#growth.add(usage);
-    return this.#growth.isTooLarge(callMemoryBytes(this.#spec), () => process.memoryUsage.rss());
+  /** Runs one call inside `use`. */
+  call(inputs: readonly unknown[]): Promise<unknown> {
+    return this.#calls.waitFor(this.#context, inputs);
   }
 
   #returnToPool(): void {

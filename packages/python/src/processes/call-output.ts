@@ -28,14 +28,21 @@ export class CallOutput {
     return this.#laterOutputs.length > 0;
   }
 
+  /** Whether the marker after the next call has arrived too. */
+  get isNextComplete(): boolean {
+    return this.#laterOutputs.length > 1;
+  }
+
   push(chunk: Buffer): void {
     const marker = this.#markerBytes;
     let rest = this.#partialMarker ? Buffer.concat([this.#partialMarker, chunk]) : chunk;
-    for (let at = rest.indexOf(marker); at >= 0; at = rest.indexOf(marker)) {
-      this.#add(rest.subarray(0, at));
+    let from = 0;
+    for (let at = rest.indexOf(marker); at >= 0; at = rest.indexOf(marker, from)) {
+      if (at > from) this.#add(rest.subarray(from, at));
       this.#laterOutputs.push([]);
-      rest = rest.subarray(at + marker.length);
+      from = at + marker.length;
     }
+    rest = rest.subarray(from);
     const lastNulIndex = rest.lastIndexOf(0);
     const mayBeMarker = lastNulIndex >= 0 && marker.indexOf(rest.subarray(lastNulIndex)) === 0;
     this.#partialMarker = mayBeMarker ? rest.subarray(lastNulIndex) : undefined;

@@ -69,7 +69,9 @@ async function load(context: TestContext, top = "", hasLibrary = false): Promise
 }
 
 const call = (body: string) =>
-  python.call({ args: [body], keywords: {}, environment: { ACME_SEED: `${++callCount}` } });
+  python.call({ args: [body], keywords: {}, environment: { ACME_SEED: `${++callCount}` } }, [], {
+    countsWrites: true,
+  });
 
 /** The last records of these kinds, without versions, and with `~` for the project. */
 function recorded(kinds: string): string[] {

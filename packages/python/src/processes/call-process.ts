@@ -1,90 +1,28 @@
 // Controls a Python process (serve.py) that imports one function and executes its calls. The process receives calls
-// in batches, runs them in order, and answers each as soon as it ends. `CallProcess` is the class; the types before
-// it describe its requests and answers. A process is used in this order: optionally `prepare` and `suits`, if it is
-// started ahead of need (a "spare"); `load`; then `call` for each batch and `nextAnswer` for each further call of
-// it; finally `exit`, or `unload` and `reset` to serve another map.
+// in batches, runs them in order, and writes each answer as soon as it has it. Answers are read in groups. A process
+// is used in this order: optionally `prepare` and `suits`, if it is started ahead of need (a "spare"); `load`; then
+// `call` for each batch, and `takeAnswer` or `nextAnswer` for each further call of it; finally `exit`, or `unload`
+// and `reset` to serve another map.
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import type { CodeUse } from "@acme/protocol";
-import { Serialized } from "@acme/protocol";
 import { PythonCrashError } from "../errors.js";
 import { pythonLimits } from "../limits.js";
 import { writePickle } from "../pickle/write-pickle.js";
-import {
-  keywordsExpression,
-  type PythonCallRules,
-  type PythonImport,
-  type PythonSource,
-} from "../python-programs.js";
+import { keywordsExpression, type PythonImport } from "../python-programs.js";
 import { type ExceptionDetails, PythonException } from "../values/exceptions.js";
-import { readPython } from "../values/read-value.js";
 import { valuePickleOptions } from "../values/write-value.js";
+import { type Answer, awaitsLayout, CallAnswers, parseJson } from "./call-answers.js";
 import { CallOutput } from "./call-output.js";
-import { HeldArrays, type HoldingProcess } from "./held-arrays.js";
-import { PythonChild, splitPieces } from "./python-child.js";
-
-/** The package around a Python file. */
-export interface PackagePlace {
-  /** The folder that holds the outermost package. */
-  readonly root: string;
-  /** Whether the file is imported as a module of the package, rather than as a script. */
-  readonly isMember: boolean;
-}
-
-interface ServedFile extends PythonSource {
-  readonly path?: string | undefined;
-  readonly package?: PackagePlace | undefined;
-}
-
-/** The function that a process calls, and the format of its results. */
-export type ServedFunction = (PythonImport | ServedFile) &
-  Pick<PythonCallRules, "form"> & {
-    /** Sources by absolute path, which are imported instead of those files, in child processes too. */
-    readonly texts?: Readonly<Record<string, string>> | undefined;
-    /** What becomes `sys.argv`. Without `script`, its first item is the function's file. */
-    readonly commandLine?: {
-      readonly args: readonly string[];
-      readonly script?: string | undefined;
-    };
-    /** The dimensions of one result, if results are stacked. */
-    readonly rank?: number | undefined;
-  };
-
-interface ProcessUsage {
-  /** The CPU time since the process started. */
-  readonly cpuMs: number;
-  /** The peak memory during the request. `keptBytes` is the memory in use afterwards. */
-  readonly peakBytes: number;
-  readonly keptBytes: number;
-}
-
-/** What a process has done with files since its last answer, as `reports.py` describes it. */
-export interface ProcessFiles {
-  /** The unfiltered records of the preloaded library, followed by those of Python's hooks. */
-  readonly records: string;
-  /** Whether the process runs with that library. If not, Python's hooks record the files that it opens. */
-  readonly hasLibrary: boolean;
-  /** When the request began and ended. Present after a load, and whenever there are records. */
-  readonly times?: { readonly startMs: number; readonly endMs: number };
-  /** The folders that certainly hold the user's files. Present only after a load. */
-  readonly project?: readonly string[];
-  /** The version of Python. Present only after a load. */
-  readonly version?: string;
-  /** For each `lru_cache` that holds file contents, its hits and the files opened since the last answer. */
-  readonly caches?: readonly {
-    readonly id: number;
-    readonly hits: number;
-    readonly paths: readonly string[];
-  }[];
-  /** The newly loaded modules of the user's. Those that were not stored have a hash. */
-  readonly modules?: readonly (readonly [path: string, sha256?: string])[];
-  /** What it has newly done with the code of those modules. */
-  readonly uses?: readonly CodeUse[];
-  /** The newly imported packages whose versions differ from those that a notebook's kernel has loaded. */
-  readonly mismatches?: readonly Readonly<Record<"name" | "inCall" | "inKernel", string>>[];
-  /** Whether the request failed without writing anything except printed output. */
-  readonly wroteNothing: boolean;
-}
+import type {
+  BatchRules,
+  Call,
+  ProcessFiles,
+  ProcessUsage,
+  ServedFile,
+  ServedFunction,
+} from "./call-types.js";
+import { type HeldArrays, HoldingProcess } from "./held-arrays.js";
+import { PythonChild } from "./python-child.js";
 
 interface CallProcessOptions {
   readonly executable: string;
@@ -98,30 +36,16 @@ interface CallProcessOptions {
   readonly isAttached?: boolean | undefined;
 }
 
-interface Call {
-  readonly args: readonly unknown[];
-  readonly keywords: Readonly<Record<string, unknown>>;
-  /** How many earlier calls of the map have equal arguments. It varies the call's random streams. */
-  readonly repeat?: number | undefined;
-  /** The environment variables to set for the call. */
-  readonly environment: Readonly<Record<string, string>>;
-  /** Large arrays of the result may stay in Python; see {@link CallProcess.held}. */
-  readonly holdsArrays?: boolean | undefined;
-  /** If set, Python's hooks write their records to the library's file at once, since no answer may come. */
-  readonly mayBeKilled?: boolean | undefined;
-}
-
-/** Python ends a batch early when it reaches one of these limits. */
-interface BatchLimits {
-  readonly ms?: number;
-  readonly answerBytes?: number;
-  /** Memory that the process holds between calls. */
-  readonly keptBytes?: number;
+/** How far Python has got with the last request. */
+interface Progress {
+  readonly startMs: number;
+  readonly callCount: number;
+  takenCount: number;
+  /** The size of the answers and the output so far. */
+  bytes: number;
 }
 
 const encodeJson = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
-const decoder = new TextDecoder();
-const parseJson = (bytes: Uint8Array | undefined) => JSON.parse(decoder.decode(bytes));
 
 /**
  * A Python process that executes calls. Unless attached, it has its own process group. It keeps the Node
@@ -134,7 +58,9 @@ export class CallProcess {
   /** The last reported `ProcessFiles.hasLibrary`, which Python sends only after a load. */
   #hasLibrary = false;
   readonly #child: PythonChild;
-  readonly #answers: Uint8Array[] = [];
+  readonly #answers = new CallAnswers();
+  readonly #holder: HoldingProcess;
+  #progress: Progress = { startMs: 0, callCount: 0, takenCount: 0, bytes: 0 };
   #wake = (): void => {};
   /** Why the process ended, or undefined while it runs. */
   #endReason: string | undefined;
@@ -155,11 +81,7 @@ export class CallProcess {
   files: ProcessFiles | undefined;
   /** The arrays of the last result that are still in Python, if any. */
   held: HeldArrays | undefined;
-  /** The untouched placeholder buffers of the previous call's held arrays, kept for reuse. */
-  #placeholders: ArrayBufferLike[] = [];
-  /** The buffers into which the next answers are read. */
-  #receiveBuffers: Uint8Array[] = [];
-  /** How long Python took for the last answer. */
+  /** How long the last call itself has taken. */
   durationMs = 0;
   /** Whether batching is possible: output must arrive directly, so that markers can split it by call. */
   takesBatches = false;
@@ -179,19 +101,29 @@ export class CallProcess {
       env,
       group: { cwd },
       isAttached,
-      onStderr: isAttached ? undefined : (bytes) => this.#output.push(bytes),
+      onStderr: isAttached ? undefined : (bytes) => this.#onOutput(bytes),
       role: "calls",
-      onAnswer: (answer) => {
-        this.#answers.push(answer);
+      onAnswer: (message) => {
+        this.#progress.bytes += message.length;
+        if (!this.#holder.receive(message)) this.#answers.push(message);
         this.#wake();
       },
-      memoryFor: () => this.#receiveBuffers.shift(),
+      memoryFor: () => this.#holder.nextMemory(),
       onEnd: (reason) => {
         this.#endReason ??= reason;
         this.#resolveEnded();
         this.#wake();
       },
     });
+    this.#holder = new HoldingProcess(
+      (request) => this.#child.write([encodeJson(request)]),
+      (isDone) => this.#waitUntil(isDone),
+    );
+  }
+
+  #onOutput(bytes: Buffer): void {
+    this.#progress.bytes += bytes.length;
+    this.#output.push(bytes);
   }
 
   /** The process id, which is also its group id. Undefined if the process could not be started. */
@@ -231,7 +163,7 @@ export class CallProcess {
    */
   async unload(): Promise<string | undefined> {
     this.#previousArgs = [];
-    this.#placeholders = [];
+    this.#holder.dropPlaceholders();
     return ((await this.#request({ op: "unload" })) as string | null) ?? undefined;
   }
 
@@ -267,47 +199,43 @@ export class CallProcess {
    *
    * @throws PythonException, PythonCrashError; PythonValueError for an unconvertible argument
    */
-  call(first: Call, laterCalls: readonly Call[] = [], limits: BatchLimits = {}): Promise<unknown> {
+  call(first: Call, laterCalls: readonly Call[] = [], rules: BatchRules = {}): Promise<unknown> {
     this.files = undefined;
     this.warned = undefined;
-    const calls = [this.#encode(first)];
+    const pieces: Uint8Array[] = [];
+    const calls = [this.#encode(first, pieces)];
     try {
-      for (const call of laterCalls) calls.push(this.#encode(call));
+      for (const call of laterCalls) calls.push(this.#encode(call, pieces));
     } catch {
       // End the batch before a call that cannot be encoded. It fails later, as the first of its own batch.
     }
-    const heads = calls.map(({ head }) => head);
-    return this.#request(
-      { op: "call", calls: heads, limits },
-      calls.flatMap(({ pieces }) => pieces),
-    );
+    return this.#request({ op: "call", calls, ...rules }, pieces, calls.length);
   }
 
-  #encode({ args, keywords, environment, repeat = 0, holdsArrays = false, mayBeKilled }: Call) {
-    const keywordEntries = Object.entries(keywords).filter(([, value]) => value !== undefined);
-    const values = [...args, ...keywordEntries.map(([, value]) => value)];
+  /** Returns a call's head, and appends its pickles to `allPieces`. */
+  #encode({ args, keywords, environment, repeat = 0 }: Call, allPieces: Uint8Array[]) {
+    const names = Object.keys(keywords).filter((name) => keywords[name] !== undefined);
+    const values = names.length === 0 ? args : [...args, ...names.map((name) => keywords[name])];
     // Skip objects that the previous call also received, since shared arguments may be large.
-    const pickles = values.map((value, at) => {
-      if (typeof value === "object" && value === this.#previousArgs[at]) return [];
-      const { bytes, buffers } = writePickle(value as never, valuePickleOptions);
-      return [bytes, ...buffers];
-    });
+    const pickles = values.map((value, at) =>
+      typeof value === "object" && value === this.#previousArgs[at]
+        ? undefined
+        : writePickle(value as never, valuePickleOptions),
+    );
     this.#previousArgs = values;
-    const pieces = pickles.map(({ length }) => length);
-    const head = {
-      pieces,
-      keywords: keywordEntries.map(([name]) => name),
-      environment,
-      repeat,
-      holdsArrays,
-      mayBeKilled,
-    };
-    return { head, pieces: pickles.flat() };
+    const pieces = pickles.map((pickle) => {
+      if (pickle === undefined) return 0;
+      allPieces.push(pickle.bytes);
+      for (const buffer of pickle.buffers) allPieces.push(buffer);
+      return 1 + pickle.buffers.length;
+    });
+    let variables = "";
+    for (const name in environment) variables += `${name}\0${environment[name]}\0`;
+    return { pieces, keywords: names, environment: variables, repeat };
   }
 
   /** Frees the arrays that Python holds. This must happen before the next call. */
   release(): void {
-    this.#placeholders = [...(this.held?.buffers ?? [])];
     this.held?.release();
     this.held = undefined;
   }
@@ -328,9 +256,22 @@ export class CallProcess {
     this.#child.kill(signal);
   }
 
-  #request(head: object, pieces: readonly Uint8Array[] = []): Promise<unknown> {
+  #request(head: object, pieces: readonly Uint8Array[] = [], callCount = 1): Promise<unknown> {
     this.#child.write([encodeJson(head), ...pieces]);
+    this.#progress = { startMs: performance.now(), callCount, takenCount: 0, bytes: 0 };
     return this.nextAnswer();
+  }
+
+  /** Whether the next call of the batch has ended, and Python has gone on to the one after it. */
+  get hasAnswer(): boolean {
+    const answer = this.#answers.next;
+    return !!answer && !answer.isLast && !awaitsLayout(answer) && this.#output.isNextComplete;
+  }
+
+  /** Like {@link nextAnswer}, if {@link hasAnswer} is true. @throws PythonException */
+  takeAnswer(): unknown {
+    this.#output.next();
+    return this.#read(this.#answers.shift() as Answer);
   }
 
   /** The value of the next call of the batch. @throws PythonException, PythonCrashError */
@@ -340,75 +281,66 @@ export class CallProcess {
     this.isDueToReuse = false;
     this.durationMs = 0;
     this.#output.next();
-    const [head, body] = splitPieces(this.#answers.shift() ?? (await this.#nextMessage()));
-    const answer = parseJson(head);
-    const { outcome, buffers, usage, copiedStates, warned, files, ms, isLast } = answer;
-    this.isDueToReuse = answer.isDueToReuse === true;
-    this.usage = usage;
-    this.copiedStates = copiedStates ?? undefined;
-    this.warned = warned ?? undefined;
-    this.durationMs = ms;
-    this.hasMoreAnswers = !isLast;
-    const frames = [body as Uint8Array];
-    const held: Uint8Array[] = [];
-    for (const heldBytes of buffers as readonly (number | null)[]) {
-      const frame = heldBytes === null ? await this.#nextMessage() : this.#placeholder(heldBytes);
-      if (heldBytes !== null) held.push(frame);
-      frames.push(frame);
+    if (this.#answers.next === undefined) {
+      const restMs = this.#restMs();
+      if (restMs >= 1) await this.#child.restFor(restMs);
+      await this.#waitUntil(() => this.#answers.next !== undefined);
     }
-    if (held.length > 0) this.held = new HeldArrays(this.#arrayHolder, held);
     // Printed output arrives on a separate pipe. Wait up to two turns of the event loop for it, since the
     // current turn may already have polled that pipe.
     for (let turn = 0; turn < 2 && !this.#output.isComplete; turn++) await nextTurn();
-    if (isLast) this.#output.end();
-    if (files) this.files = this.#withDefaults(files);
-    if (outcome === "failed") throw toException(parseJson(body));
-    return readPython(new Serialized({ serializer: "pickle", writeable: [] }, frames));
+    return this.#read(this.#answers.shift() as Answer);
   }
 
-  /** Adds the fields that Python omits, which keeps the answers of short calls small. */
-  #withDefaults(report: Partial<ProcessFiles> & { readonly writtenBytes?: number }): ProcessFiles {
-    const { writtenBytes, ...files } = report;
+  /**
+   * Returns for how long to let answers collect, since waking up for one costs more than a quick call does. The rest
+   * ends before the batch does, and before the pipes are full.
+   */
+  #restMs(): number {
+    const { startMs, callCount, takenCount, bytes } = this.#progress;
+    if (takenCount === 0 || this.#holder.wasAsked) return 0;
+    const { restMs, restCalls, restBytes } = pythonLimits;
+    const callMs = (performance.now() - startMs) / takenCount;
+    const calls = Math.min(
+      (callCount - takenCount) / 2,
+      restCalls,
+      (restBytes * takenCount) / bytes,
+    );
+    return calls < 2 || 2 * callMs > restMs ? 0 : Math.min(restMs, calls * callMs);
+  }
+
+  #read(answer: Answer): unknown {
+    const { details, isLast } = answer;
+    this.#progress.takenCount += 1;
+    this.isDueToReuse = details.isDueToReuse === true;
+    this.usage = { cpuMs: answer.cpuMs, peakBytes: answer.peakBytes, keptBytes: answer.keptBytes };
+    this.copiedStates = details.copiedStates;
+    this.warned = details.warned;
+    this.durationMs = answer.ms;
+    this.hasMoreAnswers = !isLast;
+    const { callCount, takenCount } = this.#progress;
+    this.held = this.#holder.arraysOf(answer, isLast ? 0 : callCount - takenCount);
+    if (isLast) this.#output.end();
+    const { writtenBytes, ...files } = details.files ?? {};
     this.#hasLibrary = files.hasLibrary ?? this.#hasLibrary;
     const wroteNothing = writtenBytes === this.#output.bytes;
-    return { records: "", ...files, hasLibrary: this.#hasLibrary, wroteNothing };
+    this.files = { records: "", ...files, hasLibrary: this.#hasLibrary, wroteNothing };
+    if (details.failed) throw toException(parseJson(answer.body));
+    return this.#answers.valueOf(answer);
   }
 
-  /** Returns a placeholder for a held array. Reuses old ones, because allocations trigger garbage collection. */
-  #placeholder(bytes: number): Uint8Array {
-    const at = this.#placeholders.findIndex(({ byteLength }) => byteLength === bytes);
-    // Do not zero the buffer, which could make the OS commit its pages.
-    if (at < 0) return Buffer.allocUnsafeSlow(bytes);
-    return Buffer.from(this.#placeholders.splice(at, 1)[0] as ArrayBufferLike);
-  }
-
-  readonly #arrayHolder: HoldingProcess = {
-    ask: async (request) => {
-      this.#child.write([encodeJson(request)]);
-      return parseJson(splitPieces(await this.#nextMessage())[0]);
-    },
-    askInto: async (request, memory) => {
-      this.#receiveBuffers = [...memory];
-      this.#child.write([encodeJson(request)]);
-      for (const _ of memory) await this.#nextMessage();
-    },
-    tell: (request) => this.#child.write([encodeJson(request)]),
-  };
-
-  #waitForWake(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#wake = resolve;
-    });
-  }
-
-  async #nextMessage(): Promise<Uint8Array> {
+  /** Waits for messages until the condition holds. @throws PythonCrashError */
+  async #waitUntil(isDone: () => boolean): Promise<void> {
     this.#child.keepAlive(true);
-    while (this.#answers.length === 0 && this.#endReason === undefined) await this.#waitForWake();
+    while (!isDone() && this.#endReason === undefined) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
     // The end of a process can be noticed before its last answers and output have been read.
-    if (this.#answers.length === 0) await sleep(pythonLimits.finalOutputMs).then(() => nextTurn());
+    if (!isDone()) await sleep(pythonLimits.finalOutputMs).then(() => nextTurn());
     this.#child.keepAlive(false);
-    const answer = this.#answers.shift();
-    if (answer !== undefined) return answer;
+    if (isDone()) return;
     this.hasMoreAnswers = false;
     this.#output.end();
     throw new PythonCrashError(this.#executable, this.#endReason as string);

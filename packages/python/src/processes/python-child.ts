@@ -2,7 +2,13 @@
 // followed by a list of byte strings ("pieces"), in the format of wire.py.
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import type { Socket } from "node:net";
-import type { Readable, Writable } from "node:stream";
+import {
+  getDefaultHighWaterMark,
+  type Readable,
+  setDefaultHighWaterMark,
+  type Writable,
+} from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import { PythonError } from "../errors.js";
 import { pythonLimits } from "../limits.js";
 import { type PythonRole, pythonArguments } from "../python-programs.js";
@@ -27,6 +33,17 @@ interface ChildOptions {
 
 type Child = ChildProcessByStdio<Writable, Readable, Readable | null>;
 
+/** A paused stream goes on reading up to its high-water mark, for which `spawn` has no option. */
+function withoutReadAhead(start: () => Child): Child {
+  const usualBytes = getDefaultHighWaterMark(false);
+  setDefaultHighWaterMark(false, 1);
+  try {
+    return start();
+  } finally {
+    setDefaultHighWaterMark(false, usualBytes);
+  }
+}
+
 /** A running process. */
 export class PythonChild {
   readonly #child: Child;
@@ -37,7 +54,9 @@ export class PythonChild {
     const stderrMode = onStderr === undefined ? "inherit" : "pipe";
     const spawnOptions = group && { ...group, detached: !options.isAttached };
     const stdio = ["pipe", "pipe", stderrMode, ...(options.isAttached ? [0, 1] : [])] as const;
-    this.#child = spawn(executable, args, { ...spawnOptions, stdio: [...stdio], env }) as Child;
+    this.#child = withoutReadAhead(
+      () => spawn(executable, args, { ...spawnOptions, stdio: [...stdio], env }) as Child,
+    );
     const reader = new AnswerReader(onAnswer, memoryFor);
     this.#child.stdout.on("data", (bytes: Buffer) => {
       try {
@@ -68,14 +87,33 @@ export class PythonChild {
     }
   }
 
-  /** Sends one request; nothing is copied. */
+  /** Reads nothing for a while, so that what the child writes meanwhile is then read at once. */
+  async restFor(ms: number): Promise<void> {
+    const { stdout, stderr } = this.#child;
+    stdout.pause();
+    stderr?.pause();
+    await sleep(ms);
+    stderr?.resume();
+    stdout.resume();
+  }
+
+  /** Sends one request. Large pieces are not copied. */
   write(pieces: readonly Uint8Array[]): void {
     const head = encodePiecesHeader(pieces);
     const size = Buffer.alloc(8);
     const bytes = pieces.reduce((sum, { byteLength }) => sum + byteLength, head.byteLength);
     size.writeBigUInt64LE(BigInt(bytes));
     this.#child.stdin.cork();
-    for (const part of [size, head, ...pieces]) this.#child.stdin.write(part);
+    let small = [size, head];
+    for (const piece of pieces) {
+      if (piece.byteLength < pythonLimits.joinedBytes) small.push(piece);
+      else {
+        this.#child.stdin.write(Buffer.concat(small));
+        this.#child.stdin.write(piece);
+        small = [];
+      }
+    }
+    this.#child.stdin.write(Buffer.concat(small));
     this.#child.stdin.uncork();
   }
 

@@ -43,7 +43,7 @@ COMPREHENSIONS = ("<dictcomp>", "<listcomp>", "<setcomp>", "<genexpr>")
 
 #: The contents of both ``os.environ`` and ``os.environb``.
 _data: dict[bytes, bytes] = vars(os.environ)["_data"]
-_assign = type(os.environ).__setitem__
+_putenv = os.putenv
 
 
 def unnoted(name: str) -> str:
@@ -51,10 +51,12 @@ def unnoted(name: str) -> str:
     return _data.get(name.encode(), b"").decode(errors="replace")
 
 
-def assign(variables: dict[str, str]) -> None:
+def assign(variables: dict[bytes, bytes]) -> None:
     """Sets variables without passing the hooks, whose time would show in short calls."""
     for name, value in variables.items():
-        _assign(os.environ, name, value)
+        if _data.get(name) != value:
+            _putenv(name, value)
+            _data[name] = value
 
 
 class VariableReads:

@@ -71,3 +71,22 @@ def _libraries_recorder() -> Callable[[], object]:
         return lambda: None
     record.restype = None
     return record
+
+
+def unrecorded_opener() -> Callable[[bytes, int], int]:
+    """Returns a function like ``os.open``, for acme's own files, that leaves no record."""
+    system_open = os.open
+    try:
+        import ctypes
+
+        library_open = ctypes.CDLL(None).acme_open_unrecorded
+    except (ImportError, OSError, AttributeError):
+        return lambda path, flags: system_open(path, flags, 0o666)
+
+    def opened(path: bytes, flags: int) -> int:
+        descriptor: int = library_open(path, flags)
+        if descriptor < 0:
+            raise OSError(-descriptor, os.strerror(-descriptor))
+        return descriptor
+
+    return opened

@@ -9,7 +9,6 @@ Start at ``share``, which the function's process calls once. A spawned child run
 
 from __future__ import annotations
 
-import json
 import multiprocessing.context
 import multiprocessing.process
 import multiprocessing.reduction
@@ -26,6 +25,8 @@ from _acme.observing.environment import assign
 
 #: An upper bound on a call's variables, which are a few numbers and one path.
 VARIABLES_BYTES = 65_536
+#: Follows the variables in their file, as a pair whose name no variable can have.
+END = b"=\0=\0"
 
 #: Code that a new interpreter evaluates to locate this package and call ``adopt``.
 BOOTSTRAP = (
@@ -45,18 +46,19 @@ class Variables:
         self.applied = applied
         self._is_following = False
 
-    def publish(self, variables: dict[str, str]) -> None:
-        assign(variables)
-        self.applied = json.dumps(variables).encode()
-        os.pwrite(self.descriptor, self.applied + b"\n", 0)
+    def publish(self, text: str) -> None:
+        """Takes names and values in turn, with a NUL after each."""
+        self.applied = os.fsencode(text)
+        assign(_parsed(self.applied))
+        os.pwrite(self.descriptor, self.applied + END, 0)
 
     def refresh(self) -> None:
         """Applies the variables once per call, so that the process's own changes are kept."""
         try:
-            line = os.pread(self.descriptor, VARIABLES_BYTES, 0).partition(b"\n")[0]
-            if line != self.applied:
-                os.environ.update(json.loads(line))
-                self.applied = line
+            entries = os.pread(self.descriptor, VARIABLES_BYTES, 0).partition(END)[0]
+            if entries != self.applied:
+                os.environb.update(_parsed(entries))
+                self.applied = entries
         except (OSError, ValueError):
             # The process has closed the file, or the next call is just being published.
             pass
@@ -75,6 +77,11 @@ class Variables:
             return message
 
         connection.Connection._recv_bytes = receive_and_refresh
+
+
+def _parsed(entries: bytes) -> dict[bytes, bytes]:
+    words = iter(entries.split(b"\0"))
+    return dict(zip(words, words))
 
 
 def share(stored: Any, project: list[str], has_library: bool) -> tuple[Variables, Any]:

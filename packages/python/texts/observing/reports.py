@@ -43,10 +43,12 @@ class Reports:
         observer.code_uses.begin_map()
         self.begin()
 
-    def begin(self) -> None:
+    def begin(self, counts_writes: bool = True) -> None:
+        """``counts_writes`` lets the report of a failure show that nothing was written."""
         self._start_ns = time.time_ns()
-        self._counters_before = self._read_counters()
-        self._children_before = resource.getrusage(resource.RUSAGE_CHILDREN)
+        self._counters_before = self._read_counters() if counts_writes else b""
+        if counts_writes:
+            self._children_before = resource.getrusage(resource.RUSAGE_CHILDREN)
 
     def take(self, has_result: bool) -> dict[str, Any]:
         """Returns the report of the activity since the last one, omitting what is empty."""

@@ -195,8 +195,8 @@ def begin_watch(generator: Any) -> Watch | None:
 
 
 class Draws:
-    """Watches generators during the calls of one map. Run each call inside ``watching``, and then
-    ``take`` its digests.
+    """Watches generators during the calls of one map. Run each call between ``begin_call`` and
+    ``end_call``, and then ``take`` its digests.
 
     ``find`` yields the generators in modules, with their names. ``names`` are the names that occur
     in the user's code.
@@ -213,20 +213,18 @@ class Draws:
         self._reports: collections.Counter[str] = collections.Counter()
         self._digests: dict[str, str] = {}
 
-    @contextlib.contextmanager
-    def watching(self) -> Iterator[None]:
+    def begin_call(self) -> None:
         self._calls += 1
         self._digests = {}
         if self._calls <= WATCHED_CALLS:
             self._watch_modules()
-        try:
-            yield
-        finally:
-            watches, self._watches = self._watches, {}
-            for name, watch in watches.values():
-                with contextlib.suppress(Exception):
-                    if not watch.end() and watch.state() != watch.before:
-                        self.report(name, hashlib.sha256(repr(watch.before).encode()).hexdigest())
+
+    def end_call(self) -> None:
+        watches, self._watches = self._watches, {}
+        for name, watch in watches.values():
+            with contextlib.suppress(Exception):
+                if not watch.end() and watch.state() != watch.before:
+                    self.report(name, hashlib.sha256(repr(watch.before).encode()).hexdigest())
 
     def watch(self, name: str, generator: Any) -> None:
         """Watches a generator until the running call ends."""
@@ -243,7 +241,8 @@ class Draws:
     def take(self) -> dict[str, str]:
         """Returns and clears the digests of the last call, by generator name."""
         digests, self._digests = self._digests, {}
-        self._reports.update(digests.keys())
+        for name in digests:
+            self._reports[name] += 1
         return digests
 
     def _watch_modules(self) -> None:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import contextlib
 import copy
-import functools
 import pickle
 import types
 from collections.abc import Callable, Iterable, Iterator
@@ -39,7 +38,8 @@ class Parent(NamedTuple):
 
 class Streams:
     """The generators of one map. Load the function inside ``importing``, which finds them, and run
-    each call inside ``calling``, which seeds them. ``spec`` is the worker's ``load`` request.
+    each call between ``begin_call``, which seeds them, and ``end_call``. ``spec`` is the worker's
+    ``load`` request.
     """
 
     def __init__(self, module: str, spec: dict[str, Any]) -> None:
@@ -76,20 +76,17 @@ class Streams:
         if self._key is not None and not self._is_importing:
             modules.around_import(name, self._begin_import)
 
-    @contextlib.contextmanager
-    def calling(self, key: Callable[[], str]) -> Iterator[None]:
-        if not self._is_on:
-            yield
-            return
-        self._key = functools.cache(key)
-        try:
+    def begin_call(self, key: Callable[[], str]) -> None:
+        if self._is_on:
+            self._key = key
             self._start(self._parents.values())
-            with self.draws.watching():
-                yield
-        finally:
-            self._key = None
-            for parent in self._clones.end():
-                self.draws.report(parent.name, str(parent.root))
+            self.draws.begin_call()
+
+    def end_call(self) -> None:
+        self.draws.end_call()
+        self._key = None
+        for parent in self._clones.end():
+            self.draws.report(parent.name, str(parent.root))
 
     def add_copies(self, parents: Iterable[tuple[Any, ...]]) -> None:
         """Takes the generators that the running call has got from the notebook."""
@@ -100,9 +97,13 @@ class Streams:
                 self._clones.add(parent)
 
     def _start(self, parents: Iterable[Parent]) -> None:
-        for parent in list(parents) if self._key is not None else ():
-            assert self._key is not None and parent.root is not None
-            generators.start_stream(parent.generator, parent.root, self._key())
+        if self._key is None or not (started := list(parents)):
+            return
+        key = self._key()
+        self._key = lambda: key
+        for parent in started:
+            assert parent.root is not None
+            generators.start_stream(parent.generator, parent.root, key)
             self._clones.add(parent)
 
     def _begin_import(self) -> Callable[[], None]:
@@ -179,6 +180,8 @@ class _Clones:
         """Ends a call. Returns the generators that it has both cloned and drawn from, since in a
         loop the later calls would have cloned another state.
         """
+        if not self._started:
+            return []
         advanced = [one for one in self._cloned.values() if not self._is_unused(one.generator)]
         for parent, _ in self._started.values():
             self._copiers.pop(type(parent.generator), None)

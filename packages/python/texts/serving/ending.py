@@ -9,12 +9,11 @@ from __future__ import annotations
 
 import _signal
 import atexit
-import contextlib
 import os
 import signal
 import sys
 import threading
-from collections.abc import Iterator
+from typing import Any
 
 #: The exit code after SIGTERM, as a shell reports it.
 TERMINATED = 128 + signal.SIGTERM
@@ -42,16 +41,18 @@ class Ending:
         """Avoids signal.getsignal, whose enum conversion is too slow to run for every call."""
         return _signal.getsignal(signal.SIGTERM)
 
-    @contextlib.contextmanager
-    def between_calls(self) -> Iterator[None]:
-        """Suspends the user's SIGTERM handler, which could keep an idle process from exiting."""
+    def suspend_users_handler(self) -> Any:
+        """Between calls, the user's SIGTERM handler could keep an idle process from exiting.
+
+        Returns what ``restore`` takes before the next call.
+        """
         if self._handler() == self._on_signal:
-            yield
-            return
-        before = signal.signal(signal.SIGTERM, self._on_signal)
-        yield
-        if not self.has_begun:
-            signal.signal(signal.SIGTERM, signal.SIG_DFL if before is None else before)
+            return None
+        return signal.signal(signal.SIGTERM, self._on_signal) or signal.SIG_DFL
+
+    def restore(self, handler: Any) -> None:
+        if handler is not None and not self.has_begun:
+            signal.signal(signal.SIGTERM, handler)
 
     def _on_signal(self, _number: int, _frame: object) -> None:
         if not self.has_begun:

@@ -6,12 +6,11 @@ is not counted. Calls that show no warning do no extra work.
 
 from __future__ import annotations
 
-import contextlib
 import re
 import sys
 import types
 import warnings
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 #: How many categories are reported for one call.
@@ -42,7 +41,7 @@ def deciding_errors(entries: Sequence[Filter]) -> list[Filter]:
 
 class Warned:
     """Intercepts the warnings that pass the filters of this process, during one map. Run each call
-    inside ``watching``, and then ``take`` its categories.
+    between ``begin_call`` and ``end_call``, and then ``take`` its categories.
     """
 
     def __init__(self, kernel_filters: Sequence[Filter]) -> None:
@@ -60,9 +59,7 @@ class Warned:
         """Stops intercepting, before the process serves another map."""
         _warnings._showwarnmsg = self._show
 
-    @contextlib.contextmanager
-    def watching(self) -> Iterator[None]:
-        """Surrounds a call."""
+    def begin_call(self) -> None:
         # Add the kernel's filters only now, since they did not apply to its imports either.
         while self._errors:
             _add_filter(*self._errors.pop())
@@ -70,13 +67,14 @@ class Warned:
             self._has_shown = False
             _forget_shown()
         self._is_watching = True
-        try:
-            yield
-        finally:
-            self._is_watching = False
+
+    def end_call(self) -> None:
+        self._is_watching = False
 
     def take(self) -> list[str]:
         """Returns the names of the categories that the last call has shown."""
+        if not self._categories:
+            return []
         categories, self._categories = self._categories, {}
         return list(categories)[:CATEGORIES_MAX]
 

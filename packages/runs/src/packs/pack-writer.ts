@@ -2,12 +2,13 @@
 // are never overwritten, and after any failure the writer starts a new pack.
 
 import { randomBytes } from "node:crypto";
-import { closeSync, fdatasyncSync, fstatSync, openSync, writeSync } from "node:fs";
+import { closeSync, fdatasync, fstatSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { syncFolder, writeError } from "@acme/hdf5";
 import { cleanUpSync, makeSubfolder, statNow } from "@acme/runtime/files";
-import { orElse } from "@acme/runtime/values";
 import { perSlot } from "@acme/runtime/task";
+import { orElse } from "@acme/runtime/values";
 import { packLimits, storageLimits } from "../limits.js";
 import { encodeHead, packFile, type RecordHead } from "./pack-format.js";
 
@@ -81,7 +82,9 @@ export class PackWriter {
     const locations = this.append(records);
     const pack = this.#pack as OpenPack;
     try {
-      if (syncs) fdatasyncSync(this.#fd as number);
+      // The timer must not close the file meanwhile.
+      clearTimeout(this.#closeTimer);
+      if (syncs) await promisify(fdatasync)(this.#fd as number);
       this.#closeFile();
       if (syncs && !pack.isNameSynced) await syncFolder(this.#location.folder);
       pack.isNameSynced ||= syncs;

@@ -75,7 +75,7 @@ class FilesInMemory implements FileBatch {
     return this.#pendingFiles.length;
   }
 
-  async addBytes(path: string, pieces: Pieces): Promise<void> {
+  addBytes(path: string, pieces: Pieces): void {
     const bytes = totalBytes(pieces);
     // Copy small results, since the next call may reuse their memory. A large result is published before
     // that call.
@@ -122,8 +122,9 @@ export class PackedResults {
   }
 
   /** @throws ResultShapeError, ResultValueError, Hdf5Error */
-  async put(id: number, value: unknown): Promise<void> {
-    await this.#files.put(id, value);
+  put(id: number, value: unknown): Promise<void> | void {
+    const encoding = this.#files.put(id, value);
+    if (encoding) return encoding.then(() => void this.#ids.push(id));
     this.#ids.push(id);
   }
 
@@ -136,7 +137,8 @@ export class PackedResults {
     return this.#files.discard();
   }
 
-  async flush(): Promise<PromiseSettledResult<WrittenResult>[]> {
+  /** @param after - as in `ResultFiles.flush` */
+  async flush(after?: Promise<unknown>): Promise<PromiseSettledResult<WrittenResult>[]> {
     const { payload: folder, name, origin, revision = 0 } = this.#location;
     const ids = this.#ids;
     this.#ids = [];
@@ -151,6 +153,7 @@ export class PackedResults {
     });
     published.clear();
     try {
+      await after;
       const writer = threadWriter({ folder, name, runId: origin.runId, revision });
       const locations = await writer.publish(records, { syncs: origin.fsync });
       return encoded.map(({ value }, k) => {
