@@ -52,10 +52,10 @@ itInSoak("resumes without GPUs with --gpus-per-call 0", async () => {
   expect(linesOf("seen")).toEqual(["1 3", "1 3", "1"]);
 });
 
-it("reports how many calls share --mem", async () => {
+it("runs one call at a time with one worker", async () => {
   const { stderr } = await acme([...map, "-w", "1", "--mem", "1GB"]);
-  const [, sharing = 1] = /(\d+) calls .*share its --mem 1GB; --mem-per-call/.exec(stderr) ?? [];
-  expect(Number(sharing)).toBe(cpus);
+  expect(linesOf("events").join("")).toBe("+-+-+-");
+  expect(stderr).not.toContain("WARNING");
 });
 
 it.each(

@@ -1,7 +1,7 @@
 // Sets the environment variables from which a call's libraries and programs learn how many CPUs and which
 // GPUs to use. Each slot of a worker has its own environment, which its child processes inherit.
 
-import { runningTask } from "@acme/runtime/task";
+import { runningTask, slotEnv } from "@acme/runtime/task";
 import { threadVariables } from "@acme/runtime/text";
 import { programVariablesText } from "./map/enter-program.js";
 
@@ -15,7 +15,7 @@ export interface CallShare {
 
 /** Sets the variables for a call. Returns a function that restores them for the slot's next tasks. */
 export function setCallVariables({ threads, gpus, isExact }: CallShare): () => void {
-  const { env } = process;
+  const env = slotEnv();
   const values = threads === undefined ? [] : threadVariables.map((name) => [name, `${threads}`]);
   // By default a slot sees only its share of the worker's GPUs, even if its task has reserved them all.
   const workerGpus = env.ACME_WORKER_GPUS;
@@ -38,6 +38,8 @@ export function setCallVariables({ threads, gpus, isExact }: CallShare): () => v
  * Returns the CPU and GPU variables, and those taken over from the user's program, as one string. A process reads
  * them only at startup, so it can be reused only for calls with the same values.
  */
-export const callVariablesText = (): string =>
-  JSON.stringify([...threadVariables, "CUDA_VISIBLE_DEVICES"].map((name) => process.env[name])) +
-  programVariablesText();
+export function callVariablesText(): string {
+  const env = slotEnv();
+  const values = [...threadVariables, "CUDA_VISIBLE_DEVICES"].map((name) => env[name]);
+  return JSON.stringify(values) + programVariablesText();
+}

@@ -178,5 +178,5 @@ export async function startLocalCluster(
 export function localOptions(clusterRequest: ProvideOptions): LocalClusterOptions {
   const options = clusterRequest.singleClusterRequest ?? clusterRequest;
   if (options.needs !== undefined) return localSize(options, thisMachine());
-  return { nWorkers: options.workers, memoryLimit: options.memPerWorker };
+  return { nWorkers: options.workers, threadsPerWorker: 1, memoryLimit: options.memPerWorker };
 }

@@ -11,7 +11,7 @@ it.each([
   [{ memoryBytes: 1e9 }, undefined, 16, 1],
   [{ cpus: 2, memoryBytes: 10e9 }, undefined, 3, 2],
   [{ cpus: 8 }, 5, 2, 8],
-  [{ cpus: 2 }, 2, 2, 8],
+  [{ cpus: 2 }, 2, 2, 2],
   [{ memoryBytes: 10e9 }, 2, 2, 1],
   [{ memoryBytes: 1e9 }, 20, 20, 1],
 ])("%j with %s workers wanted: %i workers of %i slots", (needs, workers, nWorkers, slots) => {

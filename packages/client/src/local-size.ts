@@ -59,18 +59,14 @@ export function localSize(clusterRequest: ProvideOptions, machine: Machine): Loc
   }
   if (clusterRequest.callsDiffer && memPerWorker === undefined)
     return singleWorkerOptions(clusterRequest, machine);
-  const concurrentCalls = Math.min(maxCalls, Math.max(requestedWorkers ?? 1, machine.cpus));
-  const nWorkers = Math.min(requestedWorkers ?? concurrentCalls, concurrentCalls);
-  // With GPUs, run one call per worker, because threads cannot be restricted to separate GPUs.
-  const callsPerWorker =
-    gpus > 0 ? 1 : Math.max(1, Math.floor(concurrentCalls / Math.max(1, nWorkers)));
+  const nWorkers = Math.min(maxCalls, requestedWorkers ?? machine.cpus);
   const devices = (k: number) => {
     const first = gpus < 1 ? k % machine.gpus.length : k * gpus;
     return machine.gpus.slice(first, first + Math.ceil(gpus));
   };
   return {
     nWorkers,
-    threadsPerWorker: cpus * callsPerWorker,
+    threadsPerWorker: cpus,
     memoryLimit: memPerWorker,
     gpus: gpus === 0 ? undefined : Array.from({ length: nWorkers }, (_, k) => devices(k)),
     ...(gpus > 0 && gpus < 1 && { resources: { GPU: gpus } }),

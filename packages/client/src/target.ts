@@ -19,6 +19,8 @@ import type { ProvideOptions } from "./provide-options.js";
 export interface ClusterHandle {
   /** The scheduler's address, such as `tls://10.0.0.1:8786`. */
   readonly schedulerAddress: string;
+  /** @internal The address for other programs, if `schedulerAddress` works only in this one. */
+  readonly publicAddress?: string | undefined;
   /** TLS credentials for connecting; undefined if connections are not encrypted. */
   readonly security?: Security | undefined;
   /** URL of the dashboard, if known. */

@@ -5,7 +5,7 @@ export {
   type DisplayInfo,
   displayAs,
 } from "./display.js";
-
+export { InProcessCluster } from "./in-process-cluster.js";
 export { LocalCluster, type LocalClusterOptions } from "./local-cluster.js";
 export type { PythonWorkersOptions } from "./local-shape.js";
 export { LocalClusterError } from "./local-shape.js";

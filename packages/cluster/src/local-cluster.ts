@@ -17,7 +17,7 @@ import type { NannyServer, NannyServerOptions, WorkerServerOptions } from "@acme
 import { type Cluster, warnInTask } from "./cluster.js";
 import { displayAs } from "./display.js";
 import { clusterLimits } from "./limits.js";
-import { DirectoryEntry } from "./local-directory.js";
+import { DirectoryEntry, makeLocalCertificates } from "./local-directory.js";
 import {
   type ClusterShape,
   checkCount,
@@ -34,8 +34,6 @@ import type { PythonWorkers } from "./python-workers.js";
 export interface LocalClusterOptions {
   /** Number of worker processes; default: one per core. */
   nWorkers?: number | undefined;
-  /** @internal Starts only this many workers, each sized as if there were `nWorkers`. */
-  firstWorkers?: number | undefined;
   /** Tasks that each worker runs at once; default: so that all cores are used. */
   threadsPerWorker?: number | undefined;
   /** Memory limit per worker, such as `"4 GiB"`, or 0 for none; default: an equal share of the machine's. */
@@ -70,7 +68,6 @@ export interface LocalClusterOptions {
 
 const clusterOptionNames = Object.keys({
   nWorkers: true,
-  firstWorkers: true,
   threadsPerWorker: true,
   memoryLimit: true,
   localDirectory: true,
@@ -138,7 +135,8 @@ export class LocalCluster implements Cluster {
 
   #attachScheduler(scheduler: HostedScheduler): void {
     this.#scheduler = scheduler;
-    this.#directoryEntry = this.security && new DirectoryEntry(scheduler, this.security);
+    const { security } = this;
+    this.#directoryEntry = security && new DirectoryEntry(scheduler, async () => security);
     void scheduler.ended.then(({ reason, error }) => {
       if (this.#closing !== undefined) return;
       if (error !== undefined) {
@@ -165,8 +163,7 @@ export class LocalCluster implements Cluster {
     const shape = computeShape(options, cores);
     // Spawn workers now, so that they load their code while the scheduler starts. Leave one core free for
     // the scheduler's start, which would otherwise compete with the workers and delay the first result.
-    const { firstWorkers = shape.nWorkers } = options;
-    const spares = await spawnWorkers(Math.min(firstWorkers, Math.max(cores - 1, 1)));
+    const spares = await spawnWorkers(Math.min(shape.nWorkers, Math.max(cores - 1, 1)));
     try {
       return await LocalCluster.#startWithSpares(spares, options, shape);
     } finally {
@@ -201,7 +198,7 @@ export class LocalCluster implements Cluster {
     const cluster = new LocalCluster(starting, worker, onLog);
     cluster.#freeGpus = [...(options.gpus ?? [])];
     try {
-      cluster.#scaling = cluster.#scale(options.firstWorkers ?? shape.nWorkers, spares);
+      cluster.#scaling = cluster.#scale(shape.nWorkers, spares);
       cluster.#scaling.catch(() => {});
       cluster.#attachScheduler(await starting);
       if (python !== undefined) {
@@ -265,11 +262,6 @@ export class LocalCluster implements Cluster {
     const scaling = this.#scaling.then(() => this.#scale(nWorkers));
     this.#scaling = scaling.catch(() => {});
     return scaling;
-  }
-
-  /** @internal Turns standby on or off. Workers on standby use almost no CPU time until tasks are submitted. */
-  setStandby(isOn: boolean): void {
-    for (const nanny of this.#nannies) nanny.setStandby(isOn);
   }
 
   /** Lets the process exit while the cluster is running, which shuts the cluster down. */
@@ -417,10 +409,7 @@ async function resolveSecurity({
     await refuseUnlessEncrypted([listenAddress(undefined)]);
     return undefined;
   }
-  if (security !== true) return security;
-  const { makeCertificates } = await import("@acme/credentials/certificates");
-  // The certificates are discarded with the cluster, so make them valid whatever the clock says.
-  return makeCertificates("local", { fromMs: 0, untilMs: Date.UTC(9999, 0) });
+  return security === true ? makeLocalCertificates() : security;
 }
 
 const listenAddress = (security: Security | undefined): string =>

@@ -7,14 +7,20 @@ import { isAcmeError } from "@acme/protocol";
 import type { SchedulerServer } from "@acme/scheduler/host";
 import { clusterLimits } from "./limits.js";
 
+/** Generates certificates in memory. They are discarded with the cluster, so they are valid whatever the clock says. */
+export async function makeLocalCertificates(): Promise<Security> {
+  const { makeCertificates } = await import("@acme/credentials/certificates");
+  return makeCertificates("local", { fromMs: 0, untilMs: Date.UTC(9999, 0) });
+}
+
 /** A cluster's directory entry, which is written after a short delay. */
 export class DirectoryEntry {
   readonly #removeController = new AbortController();
   readonly #pendingWrite: Promise<PassingCluster | undefined>;
 
-  /** @param security - must include the CA certificate, the certificate and the key */
-  constructor(scheduler: SchedulerServer, security: Security) {
-    this.#pendingWrite = this.#write(scheduler, security as Certificates);
+  /** @param getSecurity - must provide the CA certificate, the certificate and the key */
+  constructor(scheduler: SchedulerServer, getSecurity: () => Promise<Security>) {
+    this.#pendingWrite = this.#write(scheduler, getSecurity);
     // Avoid an unhandled rejection. `remove()` throws the error when the cluster closes.
     this.#pendingWrite.catch(() => {});
   }
@@ -27,13 +33,14 @@ export class DirectoryEntry {
 
   async #write(
     scheduler: SchedulerServer,
-    certificates: Certificates,
+    getSecurity: () => Promise<Security>,
   ): Promise<PassingCluster | undefined> {
     const { signal } = this.#removeController;
     const timerOptions = { signal, ref: false };
     await sleep(clusterLimits.announceAfterMs, undefined, timerOptions).catch(() => {});
     if (signal.aborted) return undefined;
     const credentials = await import("@acme/credentials");
+    const certificates = (await getSecurity()) as Certificates;
     return signal.aborted ? undefined : writeEntry(credentials, scheduler, certificates);
   }
 }
@@ -41,13 +48,13 @@ export class DirectoryEntry {
 /** Writes the entry. Returns undefined on failure, because a local cluster must work without a writable home. */
 async function writeEntry(
   { createPassingCluster, writeContactFile }: typeof import("@acme/credentials"),
-  { id, address, addresses, httpPort, httpToken: token }: SchedulerServer,
+  { id, address, httpPort, httpToken: token }: SchedulerServer,
   certificates: Certificates,
 ): Promise<PassingCluster | undefined> {
   try {
     const directory = createPassingCluster("local", { certificates, token });
     const { files, folder } = directory;
-    const source = { id, address, addresses, httpPort, folder };
+    const source = { id, address, addresses: [address], httpPort, folder };
     writeContactFile(files.contact, source);
     return directory;
   } catch (error) {

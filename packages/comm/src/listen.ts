@@ -29,7 +29,7 @@ import type { Listener, ListenOptions, Transport } from "./types.js";
  */
 export async function listen(address: string, options: ListenOptions): Promise<Listener> {
   const parsed = parseAddress(address);
-  checkSecurity(parsed, options.security);
+  if (options.getSecurity === undefined) checkSecurity(parsed, options.security);
   const accept = (transport: Transport): void => void acceptConnection(transport, options);
   if (parsed.scheme !== "inproc") return await listenServer(parsed, options, accept);
   const name = listenInproc(parsed.host, accept);

@@ -82,9 +82,17 @@ async function makeSocketHandler(
     : (socket: Socket): void => {
         accept(new SocketTransport(socket, scheme, new SocketReader(options), options));
       };
-  return isEncrypted({ scheme, host: "", port: 0 })
-    ? wrapWithTls(scheme, options, toTransport)
-    : toTransport;
+  if (!isEncrypted({ scheme, host: "", port: 0 })) return toTransport;
+  const { getSecurity } = options;
+  if (getSecurity === undefined) return wrapWithTls(scheme, options, toTransport);
+  let handler: Promise<OnSocket> | undefined;
+  return (socket) => {
+    socket.on("error", () => socket.destroy());
+    handler ??= getSecurity().then((security) =>
+      wrapWithTls(scheme, { ...options, security }, toTransport),
+    );
+    handler.then((onSocket) => onSocket(socket)).catch(() => socket.destroy());
+  };
 }
 
 function wrapWithTls(scheme: Scheme, options: ListenOptions, next: OnSocket): OnSocket {

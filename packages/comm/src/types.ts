@@ -54,6 +54,8 @@ export interface ConnectOptions extends CommOptions {
 export interface ListenOptions extends CommOptions {
   /** Called with each connection whose handshake is done. */
   onConnection: (connection: Connection) => void;
+  /** Takes the place of `security`. It is called when the first peer connects to an encrypted port. */
+  getSecurity?: (() => Promise<Security>) | undefined;
 }
 
 /** A server that accepts connections; created by {@link listen}. */

@@ -41,7 +41,9 @@ interface Descendant {
 
 /** Repeatedly measures a process and its descendants. */
 export class ProcessTree {
-  readonly #pid: number;
+  /** Undefined if only some children of this process are measured. */
+  readonly #pid: number | undefined;
+  readonly #listChildren: () => number[];
   #descendants: Descendant[] = [];
   #measurementCount = 0;
   /** How much the resident total overcounted shared pages at the last exact measurement. */
@@ -49,19 +51,21 @@ export class ProcessTree {
   /** When `#sharedBytes` expires, on the clock of `performance.now()`. */
   #sharedUntilMs = 0;
 
-  constructor(pid: number) {
-    this.#pid = pid;
+  /** @param root - a process, or a changing set of processes that count as descendants of an empty root */
+  constructor(root: number | ReadonlySet<number>) {
+    this.#pid = typeof root === "number" ? root : undefined;
+    this.#listChildren = typeof root === "number" ? () => listChildren(root) : () => [...root];
   }
 
   /** Whether the process, or a descendant at the last measurement, runs a program of this name. */
   runs(name: string): boolean {
-    if (processStat(this.#pid)?.name === name) return true;
+    if (this.#pid !== undefined && processStat(this.#pid)?.name === name) return true;
     return this.#descendants.some(({ executable }) => executable.endsWith(`/${name}`));
   }
 
   /** CPU time of its living descendants, and of the children that those have waited for. */
   descendantsCpuMs(): number {
-    const processes = listDescendants(this.#pid);
+    const processes = listDescendants(this.#listChildren());
     return processes.reduce((sum, { pid }) => sum + (processStat(pid)?.cpuMs ?? 0), 0);
   }
 
@@ -72,7 +76,7 @@ export class ProcessTree {
       this.#measurementCount < measurementsPerSearch ||
       this.#measurementCount % measurementsPerSearch === 0
     ) {
-      this.#descendants = listDescendants(this.#pid);
+      this.#descendants = listDescendants(this.#listChildren());
     }
     this.#measurementCount += 1;
     const resident = await this.#sum(residentBytes);
@@ -100,11 +104,12 @@ export class ProcessTree {
     const { stdout } = await listing.catch(() => ({ stdout: "" }));
     const rows = stdout.split("\n").map((line) => line.trim().split(/\s+/).map(Number));
     const bytesByPid = new Map(rows.map(([pid, , kibibytes = 0]) => [pid, kibibytes * 1024]));
-    const tree = [this.#pid];
+    const tree = this.#pid === undefined ? this.#listChildren() : [this.#pid];
     for (const parent of tree) {
       for (const [pid = 0, parentPid] of rows) if (parentPid === parent) tree.push(pid);
     }
-    const [root, ...others] = tree.map((pid) => ({ pid, bytes: bytesByPid.get(pid) ?? 0 }));
+    const others = tree.map((pid) => ({ pid, bytes: bytesByPid.get(pid) ?? 0 }));
+    const root = this.#pid === undefined ? undefined : others.shift();
     const treeBytes = others.reduce((sum, { bytes }) => sum + bytes, root?.bytes ?? 0);
     return {
       treeBytes,
@@ -114,7 +119,7 @@ export class ProcessTree {
   }
 
   async #sum(measureBytes: (descendant: number) => number | Promise<number>): Promise<TreeMemory> {
-    const rootBytes = residentBytes(this.#pid);
+    const rootBytes = this.#pid === undefined ? 0 : residentBytes(this.#pid);
     const descendants = await Promise.all(
       this.#descendants.map(async ({ pid, program }) => ({
         pid,
@@ -162,16 +167,16 @@ function parseMemoryField(text: string, field: string): number | undefined {
   return kibibytes === undefined ? undefined : Number(kibibytes) * 1024;
 }
 
-/** Lists the descendants, with parents before their children. */
-function listDescendants(ancestor: number, parent?: Descendant): Descendant[] {
-  return listChildren(ancestor).flatMap((pid) => {
+/** Lists these processes and their descendants, with parents before their children. */
+function listDescendants(children: readonly number[], parent?: Descendant): Descendant[] {
+  return children.flatMap((pid) => {
     const executable = orElse(() => readlinkSync(`/proc/${pid}/exe`), `unknown ${pid}`);
     const child = {
       pid,
       executable,
       program: executable === parent?.executable ? parent.program : pid,
     };
-    return [child, ...listDescendants(pid, child)];
+    return [child, ...listDescendants(listChildren(pid), child)];
   });
 }
 

@@ -16,6 +16,10 @@ export interface ClusterAccess {
 export interface SharedThreadSlot {
   /** Takes the place of `process.env`, for the processes that the slot starts. */
   readonly env: NodeJS.ProcessEnv;
+  /** The processes that tasks have started and that still run. They count towards the worker's memory limit. */
+  readonly pids: Set<number>;
+  /** Aborts when the executor ends. The thread lives on, so the slot's files and pipes must be closed then. */
+  readonly ended: AbortSignal;
 }
 
 /** The interface that an executor provides to a running task. Tasks run on MPI ranks lack the optional members. */
@@ -24,7 +28,7 @@ export interface RunningTask {
   /** Empty if the worker has no address yet. */
   readonly workerAddress: string;
   /** Present if the task shares its thread with other slots, and so cannot use the thread's state. */
-  readonly slot?: SharedThreadSlot;
+  readonly slot?: SharedThreadSlot | undefined;
   /** The worker's memory per slot. */
   readonly slotBytes?: number;
   /** The GPUs reserved for the task, if it requested any, named as in `CUDA_VISIBLE_DEVICES`. */
@@ -75,22 +79,76 @@ export interface RunningTask {
 
 const taskKey = Symbol.for("acme.task");
 const callKey = Symbol.for("acme.call");
+const slotsKey = Symbol.for("acme.slots");
 const globalSlots = globalThis as {
+  [slotsKey]?: SlotStorages | undefined;
   [taskKey]?: RunningTask;
   [callKey]?: AsyncLocalStorage<unknown>;
 };
 
+/** The storages of the slots in this thread. They exist only while a slot does, since they slow down every promise. */
+interface SlotStorages {
+  readonly slots: AsyncLocalStorage<SlotContext>;
+  readonly calls: AsyncLocalStorage<unknown>;
+  slotCount: number;
+}
+
+/** The async context of a slot that shares its thread. Timers and sockets keep it after their task has ended. */
+export class SlotContext implements SharedThreadSlot {
+  readonly env: NodeJS.ProcessEnv;
+  readonly pids: Set<number>;
+  readonly #controller = new AbortController();
+  readonly ended: AbortSignal = this.#controller.signal;
+  readonly #storages: SlotStorages;
+  getTask: () => RunningTask | undefined = () => undefined;
+
+  constructor(env: NodeJS.ProcessEnv, pids: Set<number>) {
+    this.env = env;
+    this.pids = pids;
+    globalSlots[slotsKey] ??= {
+      slots: new AsyncLocalStorage(),
+      calls: new AsyncLocalStorage(),
+      slotCount: 0,
+    };
+    this.#storages = globalSlots[slotsKey];
+    this.#storages.slotCount += 1;
+  }
+
+  run(action: () => void): void {
+    const { slots, calls } = this.#storages;
+    slots.run(this, () => calls.run(undefined, action));
+  }
+
+  /** Must be called once. */
+  end(): void {
+    this.run(() => this.#controller.abort());
+    // A task that has not stopped must still be able to see that it is cancelled.
+    if (this.getTask() !== undefined) return;
+    this.#storages.slotCount -= 1;
+    if (this.#storages.slotCount > 0) return;
+    this.#storages.slots.disable();
+    this.#storages.calls.disable();
+    globalSlots[slotsKey] = undefined;
+  }
+}
+
+const slotContext = (): SlotContext | undefined => globalSlots[slotsKey]?.slots.getStore();
+
+/** Returns the slot to which the running code belongs, even between its tasks, if that slot shares its thread. */
+export const sharedThreadSlot: () => SharedThreadSlot | undefined = slotContext;
+
 /** Returns the current task, or undefined outside a task. */
-export const runningTask = (): RunningTask | undefined => globalSlots[taskKey];
+export const runningTask = (): RunningTask | undefined =>
+  slotContext()?.getTask() ?? globalSlots[taskKey];
 
 /** Returns the environment variables of the current slot, which its child processes inherit. */
-export const slotEnv = (): NodeJS.ProcessEnv => runningTask()?.slot?.env ?? process.env;
+export const slotEnv = (): NodeJS.ProcessEnv => slotContext()?.env ?? process.env;
 
-/** Returns a getter for state that each slot has once. Outside a task, the state is that of the thread. */
+/** Returns a getter for state that each slot has once. Unless slots share it, the state is that of the thread. */
 export function perSlot<T>(create: () => T): () => T {
   const states = new WeakMap<object, T>();
   return () => {
-    const owner = runningTask()?.slot ?? states;
+    const owner = slotContext() ?? states;
     if (!states.has(owner)) states.set(owner, create());
     return states.get(owner) as T;
   };
@@ -103,6 +161,8 @@ export function provideRunningTask(get: () => RunningTask | undefined): void {
 
 /** Returns the async-local storage for the context of the current map call. */
 export function callStorage<Context>(): AsyncLocalStorage<Context> {
+  const storages = globalSlots[slotsKey];
+  if (storages?.slots.getStore() !== undefined) return storages.calls as AsyncLocalStorage<Context>;
   globalSlots[callKey] ??= new AsyncLocalStorage();
   return globalSlots[callKey] as AsyncLocalStorage<Context>;
 }

@@ -1,5 +1,6 @@
 // The public API of this package. Hosting a scheduler in a thread has a separate, smaller entry point:
 // `@acme/scheduler/host`.
+export { startConfiguredScheduler } from "./shell/configured-scheduler.js";
 export type { LogLevel } from "./shell/log.js";
 export {
   type SchedulerEnd,

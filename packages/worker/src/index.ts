@@ -1,7 +1,8 @@
 // The public API of this package. Nannies need little of it, and have their own entry point,
 // `@acme/worker/nanny`.
 
-export { WorkFolderError } from "./shell/machine.js";
+export { callEnvironment } from "./nanny/child.js";
+export { defaultWorkFolder, WorkFolderError } from "./shell/machine.js";
 export { RegistrationError, SchedulerLostError } from "./shell/scheduler-link.js";
 export type { WorkerServerOptions } from "./shell/worker-options.js";
 export {

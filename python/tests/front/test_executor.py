@@ -258,7 +258,10 @@ class Surroundings(InFolder):
                 time.sleep(30)
             return x
 
-        with executor() as pool:
+        # Only the workers of a cluster are processes of their own.
+        acme_js.local_cluster_setup(2)
+        self.addCleanup(acme_js.cluster_cleanup)
+        with acme_js.Executor() as pool:
             self.assertEqual(list(pool.map(once, range(8))), list(range(8)))
 
     def test_a_callback_may_submit_and_an_interrupt_stops_running_calls(self):

@@ -93,7 +93,8 @@ class Warm(InFolder):
         self.assertEqual(second[:3], (first[0], waiting, 1))
         self.assertEqual(len({*first[3:], *second[3:], *third[3:]}), 6)
         self.assertEqual(len(with_command("\0serve\0")), 1)
-        self.assertNotEqual(results(worker, mem_per_worker="1 GB"), [first[0]])
+        waiting = spare()
+        self.assertNotEqual(results(lambda _: os.getpid(), mem_per_worker="1 GB"), [waiting])
         results(worker, stop_client=True, write_worker_results=False)
         # Since Python 3.14, the thread pool of an earlier test leaves multiprocessing's tracker.
         self.assertEqual(descendants(os.getpid()), with_command("multiprocessing.resource_tracker"))
@@ -168,23 +169,18 @@ class Warm(InFolder):
                 Path(f"{name}.go").touch()
                 self.assertEqual(slow.result(), [True])
 
-    def test_a_killed_idle_worker_is_mentioned_only_if_the_user_has_started_it(self):
-        def messages_after_kill(**options):
-            [pid] = results(worker, **options)
-            os.kill(pid, signal.SIGKILL)
-            # The nanny logs the death before it starts a replacement; the scheduler may be late.
-            until(lambda: set(with_command("worker-process")) - {pid})
-            until(lambda: any("is gone" in read(f"/proc/{x}/fd/2") for x in with_command("serve")))
-            with contextlib.redirect_stderr(io.StringIO()) as output:
-                results(worker, **options)
-            return output.getvalue()
-
-        self.assertEqual(messages_after_kill(), "")
-        acme_js.cluster_cleanup()
+    def test_a_killed_idle_worker_of_the_user_is_mentioned(self):
+        options = {"local": None, "n_workers": None}
         acme_js.local_cluster_setup(1)
-        text = messages_after_kill(local=None, n_workers=None)
-        self.assertRegex(text, "acme: WARNING: .*The worker exited unexpectedly")
-        self.assertNotIn("{", text)
+        [pid] = results(worker, **options)
+        os.kill(pid, signal.SIGKILL)
+        # The nanny logs the death before it starts a replacement; the scheduler may be late.
+        until(lambda: set(with_command("worker-process")) - {pid})
+        until(lambda: any("is gone" in read(f"/proc/{x}/fd/2") for x in with_command("serve")))
+        with contextlib.redirect_stderr(io.StringIO()) as output:
+            results(worker, **options)
+        self.assertRegex(output.getvalue(), "acme: WARNING: .*The worker exited unexpectedly")
+        self.assertNotIn("{", output.getvalue())
 
     def test_no_helper_outlives_a_killed_kernel(self):
         program = "import acme_js; acme_js.ParallelMap(abs, [1], local=True).compute(); input(1)"
@@ -193,7 +189,7 @@ class Warm(InFolder):
             kernel.stdout.read(1)
             until(lambda: len(with_command("acme-python.py\0calls")) == 2)
             helpers = set(descendants(kernel.pid))
-            self.assertEqual(len(with_command("worker-process")), 1)
+            self.assertEqual(with_command("worker-process"), [])
             kernel.send_signal(signal.SIGKILL)
         until(lambda: not any(read(f"/proc/{one}/cmdline") for one in helpers))
 

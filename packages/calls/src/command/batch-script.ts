@@ -6,6 +6,7 @@ import { hostname, tmpdir, userInfo } from "node:os";
 import { join, resolve } from "node:path";
 import { nameForProcess, scriptFolderKind } from "@acme/credentials/process-space";
 import { cleanUpSync, systemErrorCode } from "@acme/runtime/files";
+import { slotEnv } from "@acme/runtime/task";
 import {
   orElse,
   parseScriptThreads,
@@ -118,7 +119,7 @@ export function prepareScript(
 }
 
 function buildEnvironment(script: BatchScript, callEnv: Environment, scratch: string): Environment {
-  const { [scriptJobVariable]: job, [scriptThreadsVariable]: threads, ...inherited } = process.env;
+  const { [scriptJobVariable]: job, [scriptThreadsVariable]: threads, ...inherited } = slotEnv();
   const { always, inJob, locally } = script.variables;
   if (job) return { ...inherited, ...inJob, ...parseScriptThreads(threads), ...always, ...callEnv };
   const ids = script.jobIdVariables.map((name) => [name, localJobId(script, callEnv)]);

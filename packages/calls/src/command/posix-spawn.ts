@@ -8,6 +8,7 @@ import { constants } from "node:os";
 import { join, resolve } from "node:path";
 import type { Readable } from "node:stream";
 import { getSystemErrorName } from "node:util";
+import { sharedThreadSlot } from "@acme/runtime/task";
 import {
   createStreamsHandle,
   give,
@@ -142,7 +143,9 @@ function spawnWithLibc(setup: SpawnSetup, start: ProgramStart): RunningProgram {
       { end: output.from, listener: onOutput },
     ];
     if (input !== undefined) give(new Socket({ fd: releaseFd(input.to), readable: false }), stdin);
-    const openSources = input === undefined ? readBriefly(libc, sources) : sources;
+    // In a shared thread, waiting would hold up the other slots.
+    const mayBlock = input === undefined && sharedThreadSlot() === undefined;
+    const openSources = mayBlock ? readBriefly(libc, sources) : sources;
     const handle = createStreamsHandle(
       openSources.map(({ end, listener }) => streamFrom(releaseFd(end), listener)),
     );

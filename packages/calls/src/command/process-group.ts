@@ -1,11 +1,12 @@
 // A program's descendants must not outlive its call. `ProcessGroup` stops a program together with its descendants,
 // which form one process group. `GroupGuard` is a small shell process that stops the group if the supervising
-// thread or process dies.
+// executor ends or dies.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { processStat, signalGroup } from "@acme/runtime";
+import { perSlot, sharedThreadSlot } from "@acme/runtime/task";
 import { programLimits } from "./command-errors.js";
 
 /**
@@ -38,14 +39,25 @@ while read -r number seconds; do
   fi
 done 2>/dev/null`;
 
-/** Stops a process group if this thread or process dies. Guards are reused, because starting one is slow. */
+/** The guards of a slot. Their pipes close when its executor ends, even if the thread lives on. */
+const slotGuards = perSlot(() => {
+  const guards = { idle: [] as GroupGuard[], shells: [] as ChildProcess[] };
+  sharedThreadSlot()?.ended.addEventListener("abort", () => {
+    for (const shell of guards.shells) shell.stdin?.end();
+  });
+  return guards;
+});
+
+/** Stops a process group if its executor ends or dies. Guards are reused, because starting one is slow. */
 export class GroupGuard {
-  static readonly #idleGuards: GroupGuard[] = [];
+  readonly #guards = slotGuards();
+  readonly #workerPids = sharedThreadSlot()?.pids;
   readonly #shell: ChildProcess;
   #programCount = 0;
+  #pid = 0;
 
   static acquire(): GroupGuard {
-    return GroupGuard.#idleGuards.pop() ?? new GroupGuard();
+    return slotGuards().idle.pop() ?? new GroupGuard();
   }
 
   private constructor() {
@@ -60,6 +72,7 @@ export class GroupGuard {
     this.#shell.on("error", () => {});
     this.#shell.stdin?.on("error", () => {});
     this.#shell.unref();
+    this.#guards.shells.push(this.#shell);
   }
 
   /**
@@ -73,10 +86,18 @@ export class GroupGuard {
     return `${this.#shell.pid}.${this.#programCount}`;
   }
 
+  /** Reports the process of the announced program. */
+  started(pid: number): void {
+    this.#pid = pid;
+    this.#workerPids?.add(pid);
+    this.sendToGuard(pid);
+  }
+
   /** Reports that the program has finished, and returns the guard to the idle pool. */
   release(): void {
+    this.#workerPids?.delete(this.#pid);
     this.sendToGuard("done");
-    if (this.#shell.stdin?.writable) GroupGuard.#idleGuards.push(this);
+    if (this.#shell.stdin?.writable) this.#guards.idle.push(this);
   }
 
   sendToGuard(line: number | string): void {
@@ -95,7 +116,7 @@ export class ProcessGroup {
     this.#pid = pid;
     this.#guard = guard;
     this.#gracePeriodMs = gracePeriodMs;
-    guard.sendToGuard(pid);
+    guard.started(pid);
   }
 
   /** Sends SIGTERM, and SIGKILL after the grace period. Runs only once, as a second SIGTERM could disturb cleanup. */

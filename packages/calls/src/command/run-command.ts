@@ -5,7 +5,7 @@ import { hostname } from "node:os";
 import { basename, resolve } from "node:path";
 import type { CallUsage } from "@acme/runs";
 import { onAbort } from "@acme/runtime";
-import { runningTask } from "@acme/runtime/task";
+import { runningTask, slotEnv } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
 import { ObservedStart } from "../observe/observed-start.js";
 import { type ProgramContext, programContext } from "../task-context.js";
@@ -175,10 +175,11 @@ export async function resolveCommand(
   };
 }
 
-/** Copies `process.env`. Spreading it would be slower, because that looks up each variable twice. */
+/** Copies the slot's variables. Spreading `process.env` would be slower, because that looks up each variable twice. */
 function copyEnvironment(): Record<string, string | undefined> {
   const copy: Record<string, string | undefined> = Object.create(null);
-  for (const name of Object.getOwnPropertyNames(process.env)) copy[name] = process.env[name];
+  const env = slotEnv();
+  for (const name of Object.getOwnPropertyNames(env)) copy[name] = env[name];
   return copy;
 }
 

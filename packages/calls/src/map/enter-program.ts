@@ -5,7 +5,7 @@ import { isMainThread } from "node:worker_threads";
 import { AcmeError } from "@acme/protocol";
 import { inheritedVariable, systemTimeZone } from "@acme/runtime";
 import { existsNow, isSameFile } from "@acme/runtime/files";
-import { runningTask } from "@acme/runtime/task";
+import { perSlot, runningTask, sharedThreadSlot, slotEnv } from "@acme/runtime/task";
 import { hasUsersCode } from "../observe/node-packages.js";
 import { nodeRecorder } from "../observe/node-records.js";
 import {
@@ -42,14 +42,16 @@ interface ExecutorState {
 
 // A registered symbol, because a client's copy of this package need not be the one that is already loaded.
 const stateKey = Symbol.for("acme.enteredProgram");
-const holder = globalThis as { [stateKey]?: ExecutorState };
+const stateHolder = perSlot((): { [stateKey]?: ExecutorState } =>
+  sharedThreadSlot() === undefined ? (globalThis as object) : {},
+);
 
 function initialState(): ExecutorState {
-  const { [inheritedVariable]: inherited = "", ...variables } = process.env;
+  const { [inheritedVariable]: inherited = "", ...variables } = slotEnv();
   // Workers that a call starts inherit from this executor, and must describe that.
-  delete process.env[inheritedVariable];
+  delete slotEnv()[inheritedVariable];
   // Those of a process executor are acme's.
-  process.argv.splice(2);
+  if (sharedThreadSlot() === undefined) process.argv.splice(2);
   const worker = { variables, inherited, systemTimeZone: systemTimeZone() };
   return { worker, id: "", changes: new Map(), args: [] };
 }
@@ -58,7 +60,7 @@ const changesText = (changes: VariableChanges): string => JSON.stringify([...cha
 
 /** The variables in which this executor differs from its worker, as one string. */
 export const programVariablesText = (): string =>
-  changesText(holder[stateKey]?.changes ?? new Map());
+  changesText(stateHolder()[stateKey]?.changes ?? new Map());
 
 /**
  * Applies the program's settings to this executor, once per map. Does nothing outside an executor.
@@ -66,13 +68,18 @@ export const programVariablesText = (): string =>
  * @throws the errors that move the task to a new executor, or to a child process
  */
 export function enterProgram(program: SentProgram): void {
-  if (holder[stateKey]?.id === program.id || runningTask()?.replaceExecutor === undefined) return;
+  if (stateHolder()[stateKey]?.id === program.id || runningTask()?.replaceExecutor === undefined)
+    return;
   const recorder = nodeRecorder();
   if (recorder === undefined) enter(program);
   else recorder.unrecorded(() => enter(program));
 }
 
 function enter(program: SentProgram): void {
+  const isShared = sharedThreadSlot() !== undefined;
+  // The thread is that of another program, which has let this map's client connect.
+  if (program.inExecutor && isShared) throw new NeedsProcessError();
+  const holder = stateHolder();
   holder[stateKey] ??= initialState();
   const state = holder[stateKey];
   const changes = variableChanges(program, state.worker);
@@ -83,17 +90,17 @@ function enter(program: SentProgram): void {
   const isSame =
     changesText(changes) === changesText(state.changes) &&
     JSON.stringify(args) === JSON.stringify(state.args);
-  if ((changesFolder || !isSame) && hasUsersCode())
+  if ((changesFolder || !isSame) && !isShared && hasUsersCode())
     runningTask()?.replaceExecutor?.("its modules were loaded in another environment");
   if (changesFolder) process.chdir(cwd);
   if (!isSame) {
     const undone = [...state.changes.keys()].map((name) => [name, state.worker.variables[name]]);
     for (const [name, value] of [...undone, ...changes] as [string, string | undefined][]) {
-      if (value === undefined) delete process.env[name];
-      else process.env[name] = value;
+      if (value === undefined) delete slotEnv()[name];
+      else slotEnv()[name] = value;
     }
     // The script stays acme's. Otherwise a module that tests whether it is the main one would run the program.
-    process.argv.splice(2, Infinity, ...args);
+    if (!isShared) process.argv.splice(2, Infinity, ...args);
   }
   Object.assign(state, { id: program.id, changes, args });
 }

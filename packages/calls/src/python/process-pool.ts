@@ -1,32 +1,39 @@
-// Each executor thread keeps its Python processes between calls. `withProcess` chooses one for a call, in this
+// Each slot keeps its Python processes between calls. `withProcess` chooses one for a call, in this
 // order: the process of the call's own map, one left by an earlier map, the spare (started in advance), or a new
 // one.
-import { runningTask } from "@acme/runtime/task";
+import { perSlot, runningTask } from "@acme/runtime/task";
 import { pythonProcessLimits } from "../limits.js";
 import { type ProgramContext, programContext } from "../task-context.js";
 import { anyCode, callMemoryBytes, type PythonSpec, type SpareSpec } from "./python-spec.js";
 import { type ProcessCallback, SlotProcess, type ThreadProcesses } from "./slot-process.js";
 
-const thread: ThreadProcesses = { idle: new Map(), exits: new Map() };
+interface SlotProcesses extends ThreadProcesses {
+  /** A process that has imported only installed packages, and belongs to no map yet. */
+  spare?: SlotProcess | undefined;
+  /** The `PythonSpec.id` of the latest maps that have had a process. */
+  readonly begunMaps: Set<string>;
+  /** The last code whose modules or set-up could not run twice in a process. Trying again would waste an import. */
+  unrepeatableCode?: string;
+}
 
-/** A process that has imported only installed packages, and belongs to no map yet. */
-let spare: SlotProcess | undefined;
-
-/** The `PythonSpec.id` of the latest maps that have had a process. */
-const begunMaps = new Set<string>();
-
-/** The last code whose modules or set-up could not run twice in a process. Trying again would waste an import. */
-let unrepeatableCode: string | undefined;
+const slotProcesses = perSlot(
+  (): SlotProcesses => ({ idle: new Map(), exits: new Map(), begunMaps: new Set() }),
+);
 
 const codeOf = ({ reuse, served }: PythonSpec): string =>
   JSON.stringify([reuse, served.texts, "text" in served && served.text]);
 
 /** Keeps a spare that was started for the same code. */
 export function startSpare({ like, gracePeriodMs }: SpareSpec): void {
-  if (spare?.isSpareFor(like)) return;
-  void spare?.close();
-  spare = new SlotProcess(like, { ...programContext(), gracePeriodMs }, { thread, startMs: 0 });
-  spare.prepare();
+  const thread = slotProcesses();
+  if (thread.spare?.isSpareFor(like)) return;
+  void thread.spare?.close();
+  thread.spare = new SlotProcess(
+    like,
+    { ...programContext(), gracePeriodMs },
+    { thread, startMs: 0 },
+  );
+  thread.spare.prepare();
 }
 
 /** @param round - for a growing map, rises whenever its program has submitted further calls */
@@ -37,6 +44,7 @@ export function withProcess<T>(
 ): Promise<T> {
   const context = programContext();
   context.signal.throwIfAborted();
+  const thread = slotProcesses();
   thread.activeId = spec.id;
   let idleProcess = thread.idle.get(spec.id);
   if (round !== undefined && idleProcess?.isOutdatedIn(round)) {
@@ -51,11 +59,14 @@ export function withProcess<T>(
 }
 
 async function findProcess(requested: PythonSpec, context: ProgramContext): Promise<SlotProcess> {
+  const thread = slotProcesses();
   const startMs = performance.now();
   // Wait for the previous process to release its memory, GPU and open files.
   await thread.exits.get(requested.id);
-  if (context.cannotRepeat && requested.reuse !== anyCode) unrepeatableCode = codeOf(requested);
-  const isUnrepeatable = unrepeatableCode !== undefined && unrepeatableCode === codeOf(requested);
+  if (context.cannotRepeat && requested.reuse !== anyCode)
+    thread.unrepeatableCode = codeOf(requested);
+  const isUnrepeatable =
+    thread.unrepeatableCode !== undefined && thread.unrepeatableCode === codeOf(requested);
   // Outside a worker, nothing tells a process that its map has ended.
   const isOutside = runningTask() === undefined && requested.reuse !== anyCode;
   const spec = isUnrepeatable || isOutside ? { ...requested, reuse: undefined } : requested;
@@ -71,8 +82,8 @@ async function findProcess(requested: PythonSpec, context: ProgramContext): Prom
       reason: "your modules or set-up cannot run twice in it",
     };
   makeRoom(spec);
-  const candidate = spare;
-  spare = undefined;
+  const candidate = thread.spare;
+  thread.spare = undefined;
   if (candidate && (await candidate.adopt(spec, context, startMs))) return candidate;
   context.signal.throwIfAborted();
   return new SlotProcess(spec, context, { thread, startMs });
@@ -84,11 +95,12 @@ async function findProcess(requested: PythonSpec, context: ProgramContext): Prom
  * other at every turn.
  */
 async function takeOver(spec: PythonSpec, context: ProgramContext, startMs: number) {
+  const { idle, begunMaps } = slotProcesses();
   const isNewMap = !begunMaps.has(spec.id);
   begunMaps.add(spec.id);
   if (begunMaps.size > pythonProcessLimits.knownMaps)
     begunMaps.delete(begunMaps.values().next().value as string);
-  for (const candidate of [...thread.idle.values()]) {
+  for (const candidate of [...idle.values()]) {
     if (!candidate.isIdle || !(isNewMap || candidate.hasEndedMap)) continue;
     if (!candidate.mayServe(spec) || context.needsNewProcess) {
       if (candidate.awaitsNextMap) await candidate.close();
@@ -100,7 +112,7 @@ async function takeOver(spec: PythonSpec, context: ProgramContext, startMs: numb
 /** Closes the processes that have been idle longest, unless they are few or use little memory and no GPU. */
 function makeRoom(spec: PythonSpec): void {
   const { idlePerThread, smallIdlePerThread, keptShare } = pythonProcessLimits;
-  const idle = [...thread.idle.values()].filter((one) => one.isIdle);
+  const idle = [...slotProcesses().idle.values()].filter((one) => one.isIdle);
   const areSmall = () =>
     idle.length < smallIdlePerThread &&
     idle.reduce((sum, one) => sum + one.keptBytes, 0) <= keptShare * callMemoryBytes(spec) &&

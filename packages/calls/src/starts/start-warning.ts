@@ -58,7 +58,10 @@ export class StartWarning implements CallWarning {
       return;
     }
     const pids = [...this.pids].flatMap(handlersBelow);
-    const listeners = process.rawListeners("SIGUSR1").slice(executorListenerCount);
+    // The listeners of a shared thread are those of the user's program, not of a call.
+    const listeners = this.#task?.slot
+      ? []
+      : process.rawListeners("SIGUSR1").slice(executorListenerCount);
     if (pids.length + listeners.length === 0) return;
     this.give();
     for (const pid of pids) orElse(() => process.kill(pid, "SIGUSR1"), false);

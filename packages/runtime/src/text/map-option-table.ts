@@ -98,7 +98,7 @@ const results = {
 const resources = {
   nWorkers: {
     flag: "-w, --workers <n>",
-    help: "number of workers to start; local ones share all CPUs, so each may run several calls at once",
+    help: "number of workers to start; on this machine, the number of calls at once",
     parse: "count",
     python: "n_workers",
     kept: true,

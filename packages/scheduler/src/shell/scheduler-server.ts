@@ -87,6 +87,8 @@ interface SchedulerDependencies {
   readonly pickles?: PythonPickles | undefined;
   /** Receives log records instead of stderr. */
   readonly onLog?: ((record: LogRecord) => void) | undefined;
+  /** Provides the credentials of the listeners when a peer first needs them, in place of `security`. */
+  readonly getSecurity?: (() => Promise<Security>) | undefined;
 }
 
 /** The addresses that a scheduler listens on, with the actual port numbers. */
@@ -143,7 +145,7 @@ export async function startScheduler(
 ): Promise<SchedulerServer> {
   const server = new RunningScheduler(options, parts);
   try {
-    await server.start();
+    await server.start(parts);
   } catch (error) {
     // Close any listeners that were already opened, or they would keep the process alive.
     await server.close("the scheduler could not start");
@@ -273,7 +275,7 @@ class RunningScheduler implements SchedulerServer {
     return { listen, httpAddress, movesIfTaken: false };
   }
 
-  async start(): Promise<void> {
+  async start({ getSecurity }: SchedulerDependencies): Promise<void> {
     const shell = this.#context();
     const handlers = requestHandlers(shell);
     const onLog = this.#onLog;
@@ -286,7 +288,7 @@ class RunningScheduler implements SchedulerServer {
     const { security, movesIfTaken = false } = this.#options;
     for (const address of this.#options.listen ?? [anyLocalPort]) {
       const choices = movesIfTaken ? [address, address.replace(/\d+$/, "0")] : address;
-      const options = { security, onLog, onConnection, keepsFloats: true };
+      const options = { security, getSecurity, onLog, onConnection, keepsFloats: true };
       this.#listeners.push(await listenSomewhere(choices, options));
     }
     await this.#startHttp(shell);

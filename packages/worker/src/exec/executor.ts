@@ -47,9 +47,17 @@ export type ExecEvent = Extract<
   { type: "executed" | "claimed" | "seceded" | "executor-ready" | "executor-lost" }
 >;
 
+/** What the slots of a worker have in common if they run in its own thread. */
+export interface SharedThread {
+  /** The environment of the processes that tasks start. */
+  readonly env: NodeJS.ProcessEnv;
+  readonly pids: Set<number>;
+}
+
 /** The settings and callbacks shared by all slots and executors of a worker. */
 export interface ExecContext {
   readonly limits: ExecLimits;
+  readonly sharedThread: SharedThread | undefined;
   readonly memoryLimitBytes: number | undefined;
   /** The worker's memory per slot. */
   readonly slotBytes: number;

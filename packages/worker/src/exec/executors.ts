@@ -27,7 +27,7 @@ import {
   type RegisteredTemplate,
   TaskRefusedError,
 } from "./execution.js";
-import type { ExecContext, ExecEvent } from "./executor.js";
+import type { ExecContext, ExecEvent, SharedThread } from "./executor.js";
 import { type ClusterContact, type JobSignal, shareFrame } from "./messages.js";
 import { Sampler } from "./profile/sampler.js";
 import type { CallTree, SampleQuery } from "./profile/samples.js";
@@ -37,6 +37,8 @@ import { slotEnvironments } from "./start.js";
 export interface ExecutorsOptions {
   /** The number of slots, each with one thread. */
   readonly nthreads: number;
+  /** If given, the slots run in this thread instead. */
+  readonly sharedThread?: SharedThread | undefined;
   /** Returns an input's value from the store. Called during `apply`. */
   readonly inputs: (key: TaskKey) => StoredValue | undefined;
   /** Receives each event, possibly during `apply`. It must queue the event instead of stepping the core. */
@@ -250,6 +252,7 @@ export class Executors {
     const limits = { ...execLimits, ...options.limits };
     return {
       limits,
+      sharedThread: options.sharedThread,
       memoryLimitBytes: options.memoryLimitBytes,
       slotBytes:
         options.memoryLimitBytes === undefined

@@ -38,7 +38,7 @@ export class ProcessExecutor extends Executor {
       JSON.stringify({ limits, slotBytes, workerAddress }),
     ];
     this.#child = spawn(process.execPath, args, {
-      env: { ...process.env, ...environment },
+      env: { ...(context.sharedThread?.env ?? process.env), ...environment },
       stdio: ["ignore", "pipe", "pipe", "pipe", "pipe"],
     });
     this.#pipe = this.#child.stdio[3] as Socket;

@@ -2,6 +2,7 @@
 // exits when the worker closes the pipe or dies.
 import { Socket } from "node:net";
 import { Worker } from "node:worker_threads";
+import { provideRunningTask } from "@acme/runtime/task";
 import { TaskRunner } from "./inside/task-runner.js";
 import { BatchWriter, batchParser, passFrame, type Report, writeBatch } from "./messages.js";
 
@@ -26,6 +27,7 @@ const runner = new TaskRunner({
   sendReports,
   sendEnd: (_cell, ...reports) => sendReports(...reports),
 });
+provideRunningTask(() => runner.runningTask);
 process.on("uncaughtException", (error) => runner.onUncaught(error));
 process.on("unhandledRejection", (reason) => runner.onUncaught(reason));
 // Terminals and batch systems signal the whole group. Only record the signal, and let the worker shut down.

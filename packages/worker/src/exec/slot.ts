@@ -6,6 +6,7 @@
 import type { SlotNumber } from "../core/events.js";
 import type { Execution, ExecutorExit } from "./execution.js";
 import type { ExecContext, Executor, ExecutorOwner } from "./executor.js";
+import { InProcessExecutor } from "./in-process-executor.js";
 import type { TemplateNumber } from "./messages.js";
 import { ProcessExecutor } from "./process-executor.js";
 import type { SlotEnvironment } from "./start.js";
@@ -288,8 +289,12 @@ export class Slot implements ExecutorOwner {
 
   #startThread(): void {
     if (this.#isClosing) return;
-    const name = `executor-${this.number}`;
-    this.#thread = this.#adopt(new ThreadExecutor(this.#context, name, this.#environment));
+    const context = this.#context;
+    this.#thread = this.#adopt(
+      context.sharedThread === undefined
+        ? new ThreadExecutor(context, `executor-${this.number}`, this.#environment)
+        : new InProcessExecutor(context, context.sharedThread, this.#environment),
+    );
   }
 
   #restartThread(exited: Executor, { executorName, description }: ExecutorExit): void {

@@ -2,6 +2,7 @@
 // "cells", the shared memory that holds each task's state and result (see cells.ts).
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "@acme/protocol";
+import { provideRunningTask } from "@acme/runtime/task";
 import { totalBytes } from "@acme/runtime/values";
 import { Cells, cellState, collectMessage, type ThreadData, wakeMessage } from "./cells.js";
 import { GarbageWatch } from "./garbage.js";
@@ -64,6 +65,7 @@ const runner = new TaskRunner({
   sendReports,
   sendEnd,
 });
+provideRunningTask(() => runner.runningTask);
 process.on("uncaughtException", (error) => runner.onUncaught(error));
 process.on("unhandledRejection", (reason) => runner.onUncaught(reason));
 port.on("message", (message: unknown) => {

@@ -30,7 +30,6 @@ export class Child {
   #process: ChildProcess | undefined;
   #spare: ChildProcess | undefined;
   #keepsAlive = true;
-  #isOnStandby = false;
   /** The last process that has registered. It listens for messages, and may have tasks. */
   #registeredProcess: ChildProcess | undefined;
 
@@ -68,7 +67,6 @@ export class Child {
     });
     const { scheduler, ...startOptions } = options;
     send(child, { type: "start", options: startOptions });
-    if (this.#isOnStandby) send(child, { type: "standby", isOn: true });
     void Promise.resolve(scheduler).then(
       (address) => send(child, { type: "scheduler", address }),
       // The code that starts the scheduler handles this failure, and stops the nanny.
@@ -104,11 +102,6 @@ export class Child {
     if (child !== undefined && child === this.#registeredProcess) send(child, { type: "finish" });
   }
 
-  setStandby(isOn: boolean): void {
-    this.#isOnStandby = isOn;
-    if (this.#process !== undefined) send(this.#process, { type: "standby", isOn });
-  }
-
   /** SIGKILL goes to the whole process group. A registered worker gets a `leave` message in place of SIGTERM. */
   signal(signal: "SIGTERM" | "SIGKILL"): void {
     const child = this.#process;
@@ -124,7 +117,7 @@ function send(child: ChildProcess, message: ToWorkerProcess): void {
 }
 
 /** Signals a process, or a group if `pid` is negative. Ignores processes that have exited. */
-function kill(pid: number, signal: "SIGTERM" | "SIGKILL"): void {
+export function kill(pid: number, signal: "SIGTERM" | "SIGKILL"): void {
   try {
     // Windows has no process groups, so only the worker itself is killed there.
     process.kill(process.platform === "win32" ? Math.abs(pid) : pid, signal);
@@ -152,7 +145,7 @@ export function spawnWorker(entry: string): ChildProcess {
   // Create a new process group, so that processes started by tasks can be killed with the worker.
   const child = fork(entry, executorArgs, {
     detached: true,
-    env: childEnvironment({ [inheritedVariable]: describeInherited(process.env), ...process.env }),
+    env: childEnvironment(callEnvironment()),
     execArgv,
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   });
@@ -163,6 +156,13 @@ export function spawnWorker(entry: string): ChildProcess {
 
 /** Limits numeric libraries to one thread per task. */
 const threadLimitEnv = Object.fromEntries(threadVariables.map((name) => [name, "1"]));
+
+/** Returns the environment with which the tasks of a worker that this process starts begin. */
+export const callEnvironment = (): NodeJS.ProcessEnv => ({
+  ...threadLimitEnv,
+  [inheritedVariable]: describeInherited(process.env),
+  ...process.env,
+});
 
 /**
  * Returns the environment of a worker process.

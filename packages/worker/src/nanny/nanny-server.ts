@@ -75,8 +75,6 @@ export interface NannyServer {
   readonly workerPid: number | undefined;
   /** Lets this process exit while the nanny is running. The worker then exits too. */
   unref(): void;
-  /** On standby no tasks are expected, so memory is not measured and heartbeats are rare. */
-  setStandby(isOn: boolean): void;
   /**
    * Gives the worker `graceMs` to finish or hand over its work, and then shuts down.
    *
@@ -108,8 +106,6 @@ class Nanny implements NannyServer {
   readonly #logger: Logger;
   readonly #loop: TurnLoop<NannyEvent, NannyOutbox>;
   readonly #replies = new ParkedReplies();
-  /** Resolved when the standby ends. */
-  #standby: ReturnType<typeof deferred<void>> | undefined;
   readonly #stopped = new AbortController();
   readonly #connections = new Set<Connection>();
   #listener!: Listener;
@@ -149,12 +145,6 @@ class Nanny implements NannyServer {
   unref(): void {
     this.#listener.unref();
     this.#child.unref();
-  }
-
-  setStandby(isOn: boolean): void {
-    this.#standby?.resolve();
-    this.#standby = isOn ? deferred<void>() : undefined;
-    this.#child.setStandby(isOn);
   }
 
   leave(graceMs: number, { clusterEnds = false } = {}): void {
@@ -258,7 +248,6 @@ class Nanny implements NannyServer {
         if (this.#child.pid === pid) this.#loop.post({ type: "memory", ...measurement });
       }
       await sleep(memoryProbeMs, undefined, { ref: false });
-      await this.#standby?.promise;
     }
   }
 

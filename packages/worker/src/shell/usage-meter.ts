@@ -8,11 +8,19 @@ export class UsageMeter {
   cpuPercent = 0;
   /** The memory of the descendants, counting shared pages once. */
   childrenBytes = 0;
-  readonly #tree = new ProcessTree(process.pid);
+  readonly #tree: ProcessTree;
+  readonly #ownCpuMs: () => number;
   #treeBytes = 0;
   #measuredAtMs = performance.now();
-  #cpuMs = processCpuMs();
+  #cpuMs: number;
   #isMeasuring = false;
+
+  /** @param pids - if given, only these processes and their descendants count */
+  constructor(pids?: ReadonlySet<number>) {
+    this.#tree = new ProcessTree(pids ?? process.pid);
+    this.#ownCpuMs = pids === undefined ? processCpuMs : () => 0;
+    this.#cpuMs = this.#ownCpuMs();
+  }
 
   /** Updates the figures in the background if they are stale. */
   refresh(): void {
@@ -25,7 +33,7 @@ export class UsageMeter {
   }
 
   async #measure(): Promise<void> {
-    const cpuMs = processCpuMs() + this.#tree.descendantsCpuMs();
+    const cpuMs = this.#ownCpuMs() + this.#tree.descendantsCpuMs();
     const elapsedMs = performance.now() - this.#measuredAtMs;
     // The total can decrease, because the CPU time of a process that outlives its parent is lost.
     this.cpuPercent = Math.max(0, Math.round((100 * (cpuMs - this.#cpuMs)) / elapsedMs));

@@ -53,7 +53,6 @@ export type ToWorkerProcess =
   | { type: "leave" }
   /** The job is near its time limit: start no more tasks, and exit when the running ones have ended. */
   | { type: "finish" }
-  | { type: "standby"; isOn: boolean }
   /** The nanny is about to kill one of the worker's descendants for its memory use. */
   | { type: "ends-for-memory"; pid: number };
 

@@ -21,8 +21,6 @@ const sendToNanny = (message: FromWorkerProcess, onSent = () => {}): void => {
 // Until the worker has started there is nothing to hand over, so leaving just exits.
 let leave: (graceMs: number, reason: string) => void = () => process.exit(exitCodes.asked);
 let onSignal: (name: string) => void = () => {};
-let isOnStandby = false;
-let applyStandby = (): void => {};
 let leaveGraceMs: number = shellLimits.leaveGraceMs;
 let orphanGraceMs: number = shellLimits.orphanGraceMs;
 
@@ -47,8 +45,6 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
     const worker = await startWorker({ ...options, scheduler: scheduler.promise }, hooks);
     leave = (graceMs, reason) => worker.leave(graceMs, reason);
     onSignal = (name) => worker.signalled(name);
-    applyStandby = () => worker.setStandby(isOnStandby);
-    applyStandby();
     const { exitCode, schedulerEnded } = await worker.ended;
     if (schedulerEnded)
       await new Promise<void>((resolve) => sendToNanny({ type: "scheduler-ended" }, resolve));
@@ -83,8 +79,5 @@ process.on("message", (message: ToWorkerProcess) => {
   else if (message.type === "leave") leave(leaveGraceMs, "SIGTERM");
   else if (message.type === "finish") leave(Number.POSITIVE_INFINITY, timeLimitSignal);
   else if (message.type === "scheduler") scheduler.resolve(message.address);
-  else if (message.type === "standby") {
-    isOnStandby = message.isOn;
-    applyStandby();
-  } else void run(message.options).then((code) => process.exit(code));
+  else void run(message.options).then((code) => process.exit(code));
 });

@@ -17,10 +17,12 @@ import {
 import { isAcmeError, workerAddress } from "@acme/protocol";
 import { deferred, type Logger, type LogRecord } from "@acme/runtime";
 import * as core from "../core/index.js";
+import type { SharedThread } from "../exec/executor.js";
 import { Executors } from "../exec/executors.js";
 import type { JobSignal } from "../exec/messages.js";
 import { Translator } from "../exec/translator.js";
 import { exitCodes, shellLimits } from "../limits.js";
+import { CallProcesses } from "../nanny/call-processes.js";
 import { ValueStore } from "../store/value-store.js";
 import * as identity from "./identity.js";
 import { makeLogger, RecentLogLines } from "./log.js";
@@ -58,6 +60,11 @@ export interface WorkerHooks {
   onReady?: (() => void) | undefined;
   /** Receives the log records instead of standard error. */
   onLog?: ((record: LogRecord) => void) | undefined;
+  /**
+   * If given, tasks run in this thread, and start their processes with this environment. The memory limit then
+   * applies to those processes, since this one belongs to the user's program.
+   */
+  sharedThreadEnv?: NodeJS.ProcessEnv | undefined;
   /** Stops a worker that is still waiting for its scheduler, which makes `startWorker` reject. */
   signal?: AbortSignal | undefined;
 }
@@ -103,7 +110,10 @@ class RunningWorker implements WorkerServer {
   readonly #logger: Logger;
   readonly #recentLogLines = new RecentLogLines();
   readonly #pool: RpcPool;
-  readonly #memory: ProcessMemory;
+  readonly #sharedThread: SharedThread | undefined;
+  /** A worker has one of these two, depending on whether the process is its own. */
+  readonly #memory: ProcessMemory | undefined;
+  readonly #callProcesses: CallProcesses | undefined;
   readonly #translator: Translator;
   readonly #replies = new ParkedReplies();
   readonly #connections = new Set<Connection>();
@@ -117,7 +127,7 @@ class RunningWorker implements WorkerServer {
   #link!: SchedulerLink;
   #isOnStandby = false;
   #memoryProbe: NodeJS.Timeout | undefined;
-  readonly #usage = new UsageMeter();
+  readonly #usage: UsageMeter;
   /** A Dask scheduler's package versions, which the worker echoes. */
   #schedulerPackages: unknown;
   #isShuttingDown = false;
@@ -132,7 +142,13 @@ class RunningWorker implements WorkerServer {
       makeLogger(options.name, options.logLevel, hooks.onLog),
     );
     this.#pool = new RpcPool({ security: options.security, allocate: this.#allocate });
-    this.#memory = new ProcessMemory(options.memoryLimitBytes, options.nthreads);
+    const shared = hooks.sharedThreadEnv && { env: hooks.sharedThreadEnv, pids: new Set<number>() };
+    this.#sharedThread = shared;
+    this.#usage = new UsageMeter(shared?.pids);
+    if (shared === undefined)
+      this.#memory = new ProcessMemory(options.memoryLimitBytes, options.nthreads);
+    else
+      this.#callProcesses = new CallProcesses(shared.pids, options.memoryLimitBytes, this.#logger);
     this.#translator = new Translator(options.memoryLimitBytes ?? undefined, this.#logger);
   }
 
@@ -151,7 +167,7 @@ class RunningWorker implements WorkerServer {
   setStandby(isOn: boolean): void {
     this.#isOnStandby = isOn;
     clearInterval(this.#memoryProbe);
-    if (!isOn)
+    if (!isOn && !this.#isShuttingDown)
       this.#memoryProbe = setInterval(() => this.#measureMemory(), shellLimits.memoryProbeMs);
   }
 
@@ -180,14 +196,15 @@ class RunningWorker implements WorkerServer {
 
   /** Allocates a receive buffer and counts it for garbage collection, because task arguments bypass the store. */
   readonly #allocate = (bytes: number): Uint8Array => {
-    this.#memory.recordTraffic(bytes);
+    this.#memory?.recordTraffic(bytes);
     return allocateShared(bytes);
   };
 
   #measureMemory(): void {
     this.#usage.refresh();
     const { cpuPercent, childrenBytes } = this.#usage;
-    const processBytes = this.#memory.measure();
+    void this.#callProcesses?.enforceLimit();
+    const processBytes = this.#memory === undefined ? 0 : this.#memory.measure();
     if (processBytes === null) this.#post({ type: "out-of-files" });
     else this.#post({ type: "memory", processBytes, childrenBytes, cpuPercent });
   }
@@ -254,6 +271,7 @@ class RunningWorker implements WorkerServer {
     });
     this.#executors = new Executors({
       nthreads,
+      sharedThread: this.#sharedThread,
       inputs: (key) => this.#store.get(key),
       onEvent: (event) => {
         if (!this.#isReady && event.type === "executor-ready") {
@@ -278,7 +296,7 @@ class RunningWorker implements WorkerServer {
       onEvent: this.#post,
       serve: (requestId, values) => this.#peers.serve(requestId, values),
       onMoved: (bytes) => {
-        if (this.#memory.recordTraffic(bytes)) this.#measureMemory();
+        if (this.#memory?.recordTraffic(bytes)) this.#measureMemory();
       },
       onProblem: (error) => this.#logger.error({ err: error }, error.message),
     });
@@ -333,7 +351,7 @@ class RunningWorker implements WorkerServer {
     for (const call of out.calls) void this.#heartbeat(call);
     this.#discardStaged(events);
     if (out.collectGarbage) {
-      this.#memory.collect();
+      this.#memory?.collect();
       this.#executors.collectGarbage();
     }
     if (out.stuck !== null) this.#handleStuck(out.stuck);

@@ -1,9 +1,9 @@
-// The local cluster that a map starts for itself. It can start while the map's function is checked, and in
-// `acme serve` it stays for the next Python map with the same worker options.
+// The cluster in this process that a local map of a Python function or a program starts for itself. It can start
+// while the map's function is checked, and in `acme serve` it stays for the next Python map with the same worker
+// options.
 import { randomUUID } from "node:crypto";
-import { availableParallelism } from "node:os";
 import { endPythonMap, type SpareSpec, startSparePython } from "@acme/calls";
-import { LocalCluster, type LocalClusterOptions } from "@acme/cluster";
+import { InProcessCluster } from "@acme/cluster";
 import { internalKey } from "@acme/protocol";
 import { statCached } from "@acme/runtime/files";
 import { Client } from "../../client.js";
@@ -28,12 +28,12 @@ export function keepWorkersWarm(): () => Promise<void> {
 /** A local cluster with its client. A map gets one from `acquire`, and ends its use with `release` or `close`. */
 export class LocalWorkers {
   readonly client: Client;
-  readonly cluster: LocalCluster;
+  readonly cluster: InProcessCluster;
   /** Equal for maps that would start the same workers. */
   readonly #key: string;
   #timers: NodeJS.Timeout[] = [];
 
-  private constructor(client: Client, cluster: LocalCluster, key: string) {
+  private constructor(client: Client, cluster: InProcessCluster, key: string) {
     this.client = client;
     this.cluster = cluster;
     this.#key = key;
@@ -47,7 +47,6 @@ export class LocalWorkers {
     const options = localOptions(clusterRequest);
     const { calls = Number.POSITIVE_INFINITY } =
       clusterRequest.singleClusterRequest ?? clusterRequest;
-    const workerCount = Math.min(options.nWorkers ?? availableParallelism(), calls);
     // Include the folder's identity, since a folder that was deleted and recreated is a different working
     // directory.
     const { ino, birthtimeMs } = statCached(".") ?? {};
@@ -57,16 +56,13 @@ export class LocalWorkers {
     if (keptWorkers !== undefined && keptWorkers.#key === key && keptWorkers.client.isOpen) {
       keptWorkers.#clearTimers();
       keptWorkers.cluster.setStandby(false);
-      await keptWorkers.cluster.scale(Math.max(keptWorkers.cluster.nWorkers, workerCount));
+      await keptWorkers.cluster.grow(calls);
       return keptWorkers;
     }
     await keptWorkers?.close();
-    return LocalWorkers.#start({ ...options, firstWorkers: workerCount }, key, signal);
-  }
-
-  static async #start(options: LocalClusterOptions, key: string, signal: AbortSignal | undefined) {
-    const cluster = await LocalCluster.start(options);
+    const cluster = await InProcessCluster.start(options);
     try {
+      await cluster.grow(calls);
       const client = await Client.connect(cluster, { signal, closesCluster: true });
       return new LocalWorkers(client, cluster, key);
     } catch (error) {

@@ -52,13 +52,14 @@ type OwnedClient = ClientOrigin & {
 };
 
 /**
- * Whether the map needs at most one worker per call. It may need more if a JavaScript function submits
- * tasks, or if the cluster stays open for larger maps.
+ * Whether a local cluster for this map can run in this process. That requires that the calls run no JavaScript, and
+ * that the cluster is not left open for other maps. Inside a task, the thread is already an executor.
  */
-function needsOneWorkerPerCall({ fn, options }: MapDefinition): boolean {
+function runsInProcess({ fn, options }: MapDefinition): boolean {
   const ranks = commandSpec(fn)?.ranks ?? options.ranks;
   const isProcess = getPythonInfo(fn) !== undefined || commandSpec(fn) !== undefined;
-  return isProcess && ranks === undefined && options.stopClient !== false;
+  const needsOwnExecutors = ranks !== undefined || options.executor === "process" || isInTask();
+  return isProcess && !needsOwnExecutors && options.stopClient !== false;
 }
 
 /**
@@ -72,8 +73,8 @@ export async function prestartWorkers(
 ): Promise<LocalWorkers | undefined> {
   const { fn, inputs, options, isHere, coordinator } = definition;
   const { outputDir, client, local, resume } = options;
-  const hasCluster = isHere || coordinator || client || (!local && (currentClient() || isInTask()));
-  if (hasCluster || !getPythonInfo(fn) || !needsOneWorkerPerCall(definition)) return undefined;
+  const hasCluster = isHere || coordinator || client || (!local && currentClient());
+  if (hasCluster || !getPythonInfo(fn) || !runsInProcess(definition)) return undefined;
   try {
     const hasRun = outputDir && existsSync(runPaths(givenFolder(outputDir), { name: fn.name }).run);
     if (hasRun || resume?.plan || inputs.count === 0) return undefined;
@@ -153,10 +154,10 @@ export async function startOwnedClient(options: MapClientOptions): Promise<Owned
   warnOfIdleAllocation(options);
   const provider =
     local || started ? undefined : await chooseProvider({ ...clusterRequest, signal });
-  const usesWorkerPerCall =
-    provider === undefined && definition !== undefined && needsOneWorkerPerCall(definition);
+  const isInProcess =
+    provider === undefined && definition !== undefined && runsInProcess(definition);
   const workers =
-    started ?? (usesWorkerPerCall ? await LocalWorkers.acquire(clusterRequest, signal) : undefined);
+    started ?? (isInProcess ? await LocalWorkers.acquire(clusterRequest, signal) : undefined);
   const { cluster, title }: ProvidedCluster = provider
     ? await startWith(provider, { ...clusterRequest, signal })
     : {

@@ -1,7 +1,7 @@
 // One Python `Executor` may run several growing maps (maps whose calls are submitted one by one). `SharedCluster`
 // lets them use the same workers. The first map that needs workers starts and owns them, so it must end last.
 import { setTimeout as sleep } from "node:timers/promises";
-import { LocalCluster } from "@acme/cluster";
+import { InProcessCluster } from "@acme/cluster";
 import { type Deferred, deferred } from "@acme/runtime";
 import type { Client } from "../../client.js";
 import { dispatchLimits } from "./limits.js";
@@ -47,7 +47,9 @@ export class SharedCluster {
     const { cluster } = client.session;
     let reported = 0;
     let slots =
-      cluster instanceof LocalCluster ? cluster.nWorkers : (cluster?.batchJobs?.mostWorkers ?? 0);
+      cluster instanceof InProcessCluster
+        ? cluster.nWorkers
+        : (cluster?.batchJobs?.mostWorkers ?? 0);
     while (this.isOwner(owner)) {
       if (slots > reported) this.#onSlots(slots);
       reported = Math.max(reported, slots);

@@ -1,6 +1,6 @@
 // Defines a map's resource and cluster options (`MapClusterOptions`). `taskResources` converts them to task options,
 // and `toClusterRequest` to a request for a cluster. `clusterNotes` tells the user which of them have no effect.
-import { LocalCluster } from "@acme/cluster";
+import { InProcessCluster, LocalCluster } from "@acme/cluster";
 import { parseBytes } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
 import { computeOptionNames, type Frontend, spellingFor } from "@acme/runtime/text";
@@ -27,7 +27,10 @@ export interface MapClusterOptions extends MapJobOptions {
   readonly maxMem?: string | number | undefined;
   /** GPUs per call, or a share of one such as 0.25. Sets `resources.GPU` and the call's `CUDA_VISIBLE_DEVICES`. */
   readonly gpusPerCall?: number | undefined;
-  /** Number of workers to start. Default: one per core locally; on a batch system one per call, up to 100. */
+  /**
+   * Number of workers to start; locally, each runs one call at a time. Default: one per core locally; on a batch system
+   * one per call, up to 100.
+   */
   readonly nWorkers?: number | undefined;
   /** Whether to start a local cluster even if SLURM or a current client is available. */
   readonly local?: boolean | undefined;
@@ -156,8 +159,8 @@ export function clusterNotes(
   };
   if (existingCluster !== undefined)
     return ignoredNotes(ownedClusterOptions, `${existingCluster} has its workers already`);
-  const notes =
-    cluster instanceof LocalCluster ? ignoredNotes(jobOptionNames, "there are no batch jobs") : [];
+  const isLocal = cluster instanceof LocalCluster || cluster instanceof InProcessCluster;
+  const notes = isLocal ? ignoredNotes(jobOptionNames, "there are no batch jobs") : [];
   if (options.allocation)
     notes.push(...ignoredNotes(submissionOptionNames, "the map submits no jobs"));
   const customResources = Object.keys(options.resources ?? {}).filter((name) => name !== "GPU");

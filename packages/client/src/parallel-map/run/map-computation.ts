@@ -273,8 +273,8 @@ export class MapComputation {
     this.#prestarted = undefined;
     await withClient({ ...cluster, ...start }, async (client, { origin, isOwn }, release) => {
       this.#growth?.onClient(client);
-      const scheduler = client.schedulerAddress;
-      const { cluster: handle } = client.session;
+      const { cluster: handle, dashboard } = client.session;
+      const scheduler = handle?.publicAddress ?? client.schedulerAddress;
       // Do not manage the jobs of a cluster that stays open, since it may get more work later.
       if (isOwn && options.stopClient !== false) calls.ownJobs = handle?.batchJobs;
       const notes = [
@@ -282,9 +282,9 @@ export class MapComputation {
         ...(shared ? [] : clusterNotes(options, handle, isOwn ? undefined : origin)),
         ...commandWarnings(fn, inputs.count),
       ];
-      await coordinator?.onBegin(client.session.dashboard);
-      const startInfo = { location: origin, cluster: client.session, inJobs: !!handle?.batchJobs };
-      this.printer.begin(inputs, { ...startInfo, notes, storedResults });
+      await coordinator?.onBegin(dashboard);
+      const startInfo = { location: origin, inJobs: !!handle?.batchJobs, notes, storedResults };
+      this.printer.begin(inputs, { ...startInfo, cluster: { address: scheduler, dashboard } });
       await this.#runCalls(calls, { origin, scheduler, client, release }, stop);
     });
   }

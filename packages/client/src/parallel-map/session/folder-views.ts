@@ -3,6 +3,7 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type FolderSign, type FolderView, viewFolder } from "@acme/calls";
+import { InProcessCluster } from "@acme/cluster";
 import { internalKey } from "@acme/protocol";
 import { recordLimits } from "@acme/runs";
 import type { Client } from "../../client.js";
@@ -24,6 +25,8 @@ export async function checkFolderAccess(
   client: Client,
   folderMarker: FolderSign,
 ): Promise<FolderAccessCheck> {
+  // Workers in this process see what it sees.
+  if (client.session.cluster instanceof InProcessCluster) return { checked: Promise.resolve() };
   const { workers } = await client.schedulerInfo();
   // Dask's workers write no results and cannot run the check.
   const probedAddresses = onePerHost(

@@ -147,6 +147,7 @@ function acmeProtocolVersion({ extra }: WorkerRegistration): number {
 
 /** `tcp://10.0.0.1:8786` → `10.0.0.1`; brackets of IPv6 are dropped. */
 function parseHost(address: string): string {
+  if (address.startsWith("inproc:")) return "127.0.0.1";
   const start = address.indexOf("://") + 3;
   const colon = address.lastIndexOf(":");
   const host = address.slice(start > 2 ? start : 0, colon > start ? colon : undefined);

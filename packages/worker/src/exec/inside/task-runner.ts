@@ -4,7 +4,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { AcmeError, isAcmeError } from "@acme/protocol";
-import { provideRunningTask, type RunningTask } from "@acme/runtime/task";
+import type { RunningTask, SharedThreadSlot } from "@acme/runtime/task";
 import { decodeCall, isPromise } from "@acme/serialize";
 import type { ExecLimits } from "../../limits.js";
 import {
@@ -34,6 +34,8 @@ import {
 
 /** The services that a runner needs from its thread or process. */
 export interface RunnerPort {
+  /** Present if the runner shares its thread with the worker. */
+  readonly slot?: SharedThreadSlot;
   readonly workerAddress: string;
   readonly slotBytes: number;
   readonly limits: Pick<ExecLimits, "yieldMs" | "quickMs" | "ringLaterMs" | "shortMs">;
@@ -41,7 +43,7 @@ export interface RunnerPort {
   claim(cell: number): boolean;
   /** Whether the control thread has cancelled the execution. */
   isCancelled(cell: number): boolean;
-  /** Publishes the index of the current map call. Only threads implement this, since they need no message for it. */
+  /** Publishes the index of the current map call. Processes do not implement this, since it would cost a message. */
   beginCall?(cell: number, index: number): void;
   /** Reports that a task has released this many bytes. */
   dropped?(bytes: number): void;
@@ -117,11 +119,12 @@ export class TaskRunner {
 
   constructor(port: RunnerPort) {
     this.#port = port;
-    provideRunningTask(() => {
-      const execution = this.#running;
-      if (execution !== undefined) execution.current ??= this.#createRunningTask(execution);
-      return execution?.current;
-    });
+  }
+
+  get runningTask(): RunningTask | undefined {
+    const execution = this.#running;
+    if (execution !== undefined) execution.current ??= this.#createRunningTask(execution);
+    return execution?.current;
   }
 
   /** Handles a batch of commands, and starts running tasks if the runner is idle. */
@@ -262,7 +265,9 @@ export class TaskRunner {
 
   /** Converts an exception to a report. Returns undefined if the outcome has already been sent. */
   #reportForThrow(execution: Execution, error: unknown): Report | undefined {
-    const hasOldModules = isAcmeError(error, "MODULE_OUTDATED") && !execution.called;
+    // In a shared thread, a new executor would have the same modules.
+    const hasOldModules =
+      isAcmeError(error, "MODULE_OUTDATED") && !execution.called && this.#port.slot === undefined;
     const reason = execution.outdatedReason ?? (hasOldModules ? "modules were edited" : undefined);
     if (reason === undefined || execution.ended) return this.#failureReport(execution, error);
     const { executionId, cell } = execution.command;
@@ -365,6 +370,7 @@ export class TaskRunner {
     const isCancelled = () => this.#isCancelled(execution);
     return {
       key,
+      slot: this.#port.slot,
       workerAddress: this.#port.workerAddress,
       slotBytes: this.#port.slotBytes,
       gpus: execution.command.gpus,

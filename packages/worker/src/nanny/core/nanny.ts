@@ -184,15 +184,14 @@ function onMemoryMeasured(core: NannyCore, treeBytes: number, largest?: Descenda
   state.killAtMs = core.nowMs + state.limits.killGraceMs;
 }
 
+export const memoryKillText = "Killing a task's process that uses too much memory";
+
 /** Kills a task's own process instead of the worker. Returns false if that was already tried. */
 function killDescendant(core: NannyCore, { pid, pool = [], bytes }: DescendantMemory): boolean {
   if (core.state.child !== "running" || core.state.killedDescendant === pid) return false;
   core.state.killedDescendant = pid;
   core.out.killDescendants.push(pid, ...pool);
-  log(core, "warn", "Killing a task's process that uses too much memory", {
-    taskPid: pid,
-    bytes,
-  });
+  log(core, "warn", memoryKillText, { taskPid: pid, bytes });
   return true;
 }
 
