@@ -39,6 +39,8 @@ export interface RunningTask {
   readonly isCancelled: boolean;
   /** Reports which call a map task is running, so that the dashboard can identify a call that hangs. */
   beginCall?(index: number): void;
+  /** Sends binary data to the clients that have subscribed to a topic. It arrives before the task's outcome. */
+  logEvent?(topic: string, frames: readonly Uint8Array[]): void;
   /** Reports that this many bytes of results have been written to files and are now garbage. */
   dropped?(bytes: number): void;
   /** The name of a signal to the whole job that may have cut the task's work short. */

@@ -99,6 +99,8 @@ export type WorkerEvent =
    * `executor-ready` follows when the slot is usable again.
    */
   | { type: "seceded"; executionId: ExecutionId }
+  /** A task has an event for the scheduler's log. It is dropped while there is no connection. */
+  | { type: "logged"; topic: string; frames: readonly Uint8Array[] }
   /** The slot accepts executions. Sent at startup, and after `executor-lost` or `seceded`. */
   | { type: "executor-ready"; slot: SlotNumber }
   /** The slot is temporarily unusable. Each of its executions gets an `executed` event. */

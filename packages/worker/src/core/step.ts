@@ -107,6 +107,7 @@ const eventHandlers: Required<Handlers<WorkerEvent, "type">> = {
   "out-of-files": connection.onOutOfFiles,
   claimed: (core, { executionId }) => slots.onExecutionClaimed(core, executionId),
   seceded: (core, { executionId }) => onExecutionSeceded(core, executionId),
+  logged: (core, { topic, frames }) => send(core, { op: "log-event", topic, msg: frames }),
   "executor-ready": (core, { slot }) => slots.setReady(core, slot, true),
   "executor-lost": (core, { slot }) => slots.setReady(core, slot, false),
   connected: connection.onConnected,

@@ -44,7 +44,7 @@ import type { EndedTask } from "./profile/samples.js";
 /** The events of the worker core that come from executors. */
 export type ExecEvent = Extract<
   WorkerEvent,
-  { type: "executed" | "claimed" | "seceded" | "executor-ready" | "executor-lost" }
+  { type: "executed" | "claimed" | "seceded" | "logged" | "executor-ready" | "executor-lost" }
 >;
 
 /** What the slots of a worker have in common if they run in its own thread. */
@@ -356,6 +356,9 @@ export abstract class Executor {
           this.#writer.add({ type: "signal", signal: this.context.signal() });
           this.flush();
         });
+        return;
+      case "logged":
+        this.context.emit(report);
         return;
       case "asks-retire":
         this.context.retireWorker();

@@ -130,6 +130,8 @@ export type Report =
   | { type: "rescheduled" | "aborted" | "seceded"; executionId: ExecutionId }
   /** The run needs a new executor, for example because modules were edited after this one loaded them. */
   | { type: "outdated"; executionId: ExecutionId; reason: string }
+  /** A task has an event for the scheduler's log. */
+  | { type: "logged"; topic: string; frames: readonly Uint8Array[] }
   /** A task wants to connect to the cluster that runs it. */
   | { type: "asks-cluster" }
   | { type: "asks-signal" }

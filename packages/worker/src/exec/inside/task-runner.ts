@@ -82,6 +82,7 @@ interface Execution {
   cancelled: boolean;
   /** Whether the function has been called. */
   called: boolean;
+  hasLoggedEvent?: true;
   /** Why the task has asked for a new executor, if it has. */
   outdatedReason?: string;
   /** Whether an outcome has been reported. Any later outcome is ignored. */
@@ -226,7 +227,7 @@ export class TaskRunner {
       if (signal && (await signal))
         report = { type: "rescheduled", executionId: execution.command.executionId };
       if (report && !execution.ended)
-        this.#recordEnd(this.#end(execution, report), execution.command.cell);
+        this.#recordEnd(execution, this.#end(execution, report));
       nowMs = performance.now();
       if (nowMs - yieldedMs < this.#port.limits.yieldMs) continue;
       this.#notify(nowMs);
@@ -238,10 +239,10 @@ export class TaskRunner {
     this.#notify(nowMs);
   }
 
-  #recordEnd(report: Report, cell: number): void {
-    if (!this.#isSeceded) this.#port.ended(report, cell);
-    else if (this.#openResourceCount > 0) this.#markUnusable(report, cell);
-    // Send a message, because a result in the cell could be seen before the `seceded` report.
+  #recordEnd({ command: { cell }, hasLoggedEvent }: Execution, report: Report): void {
+    if (!this.#isSeceded && !hasLoggedEvent) this.#port.ended(report, cell);
+    else if (this.#isSeceded && this.#openResourceCount > 0) this.#markUnusable(report, cell);
+    // Send a message, because a result in the cell could be seen before the task's earlier reports.
     else this.#port.sendEnd(cell, report);
   }
 
@@ -392,6 +393,10 @@ export class TaskRunner {
         }),
       retireWorker: () => this.#port.sendReports({ type: "asks-retire" }),
       beginCall: (index) => this.#port.beginCall?.(cell, index),
+      logEvent: (topic, frames) => {
+        execution.hasLoggedEvent = true;
+        this.#port.sendReports({ type: "logged", topic, frames });
+      },
       dropped: (bytes) => this.#port.dropped?.(bytes),
       secede: () => {
         if (execution.ended || this.#isUnusable || this.#isSeceded) return;
