@@ -1,6 +1,8 @@
 // Limits for calls on workers: their logs, Python processes and scripts.
 
 export const callLimits = Object.freeze({
+  /** A timer that is this late shows that its thread was blocked. */
+  blockedMs: 10,
   /** A task that has waited this long for a call commits the results before it. */
   flushMs: 50,
   /** Only an executor's first calls of a function are watched for draws, so that tiny calls stay fast. */

@@ -8,6 +8,7 @@ import { onAbort } from "@acme/runtime";
 import { runningTask, slotEnv } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
 import { ObservedStart } from "../observe/observed-start.js";
+import { startPatientTimer } from "../patient-timer.js";
 import { type ProgramContext, programContext } from "../task-context.js";
 import { prepareScript } from "./batch-script.js";
 import { CommandTimeoutError, programLimits } from "./command-errors.js";
@@ -242,15 +243,15 @@ async function superviseProgram(
     stop();
   };
   script?.watchTime(onTimeout);
-  const limitTimer =
-    timeLimitMs === null ? undefined : setTimeout(onTimeout, timeLimitMs, timeLimitMs);
+  const cancelLimit =
+    timeLimitMs === null ? undefined : startPatientTimer(timeLimitMs, () => onTimeout(timeLimitMs));
   const end = await program.ended;
-  clearTimeout(limitTimer);
+  cancelLimit?.();
   const stopped = await group.finish();
   // A daemon has its own process group, and may keep the streams open forever.
-  const closeTimer = setTimeout(() => program.closeStreams(), programLimits.daemonMs);
+  const cancelClose = startPatientTimer(programLimits.daemonMs, () => program.closeStreams());
   await program.closed;
-  clearTimeout(closeTimer);
+  cancelClose();
   for (const stopListening of unsubscribers) stopListening?.();
   return { ...end, reachedMs, stopped };
 }

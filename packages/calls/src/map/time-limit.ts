@@ -2,6 +2,7 @@
 // asynchronous code, and ignores a value that arrives too late.
 import { Script } from "node:vm";
 import { CallTimeoutError } from "../errors.js";
+import { startPatientTimer } from "../patient-timer.js";
 import type { CurrentCall } from "./current-call.js";
 
 /** Passes the call to a `vm.Script`, because only code run by a script can be interrupted. */
@@ -24,9 +25,9 @@ export async function withTimeLimit(
   fn: () => unknown,
   { mayBlock = true } = {},
 ): Promise<unknown> {
-  let timer: NodeJS.Timeout | undefined;
+  let cancelTimer = () => {};
   const timeout = new Promise((resolve) => {
-    timer = setTimeout(resolve, timeLimitMs, timedOut);
+    cancelTimer = startPatientTimer(timeLimitMs, () => resolve(timedOut));
   });
   try {
     // Ending acme's own code halfway would leave a promise that nobody handles.
@@ -34,7 +35,7 @@ export async function withTimeLimit(
     const value = await Promise.race([started, timeout]);
     if (value !== timedOut) return value;
   } finally {
-    clearTimeout(timer);
+    cancelTimer();
   }
   // Abort only after the race, so that a value returned in response to the signal is not taken as the
   // result.

@@ -226,8 +226,7 @@ export class TaskRunner {
       const signal = isReported || execution.ended ? undefined : this.#interruption(execution);
       if (signal && (await signal))
         report = { type: "rescheduled", executionId: execution.command.executionId };
-      if (report && !execution.ended)
-        this.#recordEnd(execution, this.#end(execution, report));
+      if (report && !execution.ended) this.#recordEnd(execution, this.#end(execution, report));
       nowMs = performance.now();
       if (nowMs - yieldedMs < this.#port.limits.yieldMs) continue;
       this.#notify(nowMs);
