@@ -30,8 +30,11 @@ class Wire:
         return pieces
 
     def answer(self, *pieces):
-        sizes = [memoryview(piece).nbytes for piece in pieces]
-        self.write(struct.pack(f"<I{len(sizes)}Q", len(sizes), *sizes), *pieces)
+        sizes = [len(piece) if type(piece) is bytes else memoryview(piece).nbytes for piece in pieces]
+        count = len(sizes)
+        self.answers.write(struct.pack(f"<QI{count}Q", 4 + 8 * count + sum(sizes), count, *sizes))
+        self.answers.writelines(pieces)
+        self.answers.flush()
 
     def write(self, *parts):
         """An answer whose pieces are joined already."""

@@ -30,6 +30,8 @@ class Caches:
         self._reports: weakref.WeakKeyDictionary[Any, dict[str, Any]] = weakref.WeakKeyDictionary()
         #: The caches of the user's functions, and their misses when they were last checked.
         self._misses: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()
+        #: Saves going through a weak dictionary after every call.
+        self._has_reports = False
         self._numbers = itertools.count()
         #: The caches, by the file and line of the function that they wrap.
         self._by_place: dict[tuple[str, int], weakref.WeakSet[Any]] = {}
@@ -72,12 +74,15 @@ class Caches:
 
     def _add(self, cache: Any, paths: list[str]) -> None:
         if cache not in self._reports:
+            self._has_reports = True
             self._reports[cache] = {"id": next(self._numbers), "hits": 0, "paths": []}
         self._reports[cache]["paths"].extend(paths)
 
     def take(self) -> list[dict[str, Any]]:
         """The hits and the new files of each cache since the last time."""
-        taken = []
+        taken: list[dict[str, Any]] = []
+        if not self._has_reports:
+            return taken
         for cache, before in list(self._reports.items()):
             hits = cache.cache_info().hits
             # `cache_clear` resets the count.
