@@ -65,6 +65,7 @@ export { commandLine, filesNamedBy, pathsIn } from "./map/call-paths.js";
 export {
   type CallLocation,
   type CallsReport,
+  type HeldUpEvent,
   type Measured,
   reportIn,
 } from "./map/calls-report.js";

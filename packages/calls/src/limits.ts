@@ -3,8 +3,10 @@
 export const callLimits = Object.freeze({
   /** A timer that is this late shows that its thread was blocked. */
   blockedMs: 10,
-  /** A task that has waited this long for a call commits the results before it. */
+  /** How often a task that waits for a call checks whether that holds back others. */
   flushMs: 50,
+  /** If a call runs this long beyond its task's time, the task reports the calls before it and returns the others. */
+  heldUpMs: 200,
   /** Only an executor's first calls of a function are watched for draws, so that tiny calls stay fast. */
   callsWithWatchedGenerators: 20,
   /** A generator with this many large numbers has a table, as the 624 of a Mersenne Twister. */

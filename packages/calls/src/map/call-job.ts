@@ -17,6 +17,8 @@ export interface CallJob extends Callable {
   readonly calls: CallLayout;
   /** After this long, a task hands back its remaining calls without running them. Undefined means no limit. */
   readonly handBackMs?: number | undefined;
+  /** The topic under which a task reports that a call holds up its batch. */
+  readonly heldUpTopic?: string | undefined;
   /** A task also hands back its remaining calls once its results fill this fraction of its slot's memory. */
   readonly handBackShare?: number | undefined;
   /** The settings from which each call's task context is built. */

@@ -2,6 +2,7 @@
 // runs ahead while the task handles their answers one by one.
 import { assembleArguments, type CallLayout } from "@acme/runs/write";
 import { type DeclaredFiles, watchDeclaredFiles } from "../command/declared-files.js";
+import { callLimits } from "../limits.js";
 import type { BatchLimits, BatchSource } from "../task-context.js";
 import type { TaskWatch } from "./call-watch.js";
 import type { CurrentCall } from "./current-call.js";
@@ -77,14 +78,18 @@ export class QueuedCall {
 export class CallQueue implements BatchSource {
   running: BatchSource["running"];
   wasCutShort = false;
+  /** The number of calls that the task is to run. */
+  length: number;
   readonly #rows: readonly CallRow[];
   readonly #rules: QueueRules;
   /** The calls after the current one that have been prepared, by position. */
   readonly #preparedCalls = new Map<number, QueuedCall>();
   #position = 0;
+  #batchDeadlineMs = Number.NEGATIVE_INFINITY;
 
   constructor(rows: readonly CallRow[], rules: QueueRules) {
     this.#rows = rows;
+    this.length = rows.length;
     this.#rules = rules;
   }
 
@@ -97,8 +102,23 @@ export class CallQueue implements BatchSource {
     return call;
   }
 
-  get length(): number {
-    return this.#rows.length;
+  /** Whether the task was sent with only one call. */
+  get isSingle(): boolean {
+    return this.#rows.length === 1;
+  }
+
+  /**
+   * Whether the task's time is over, so that no call starts after the current one. Python decides that for a batch by
+   * its own clock, so the batch's time must be over too.
+   */
+  isOverdue(currentCallMs: number): boolean {
+    const { heldUpMs } = callLimits;
+    const isBatchOver = performance.now() > this.#batchDeadlineMs + heldUpMs;
+    return isBatchOver && currentCallMs > this.limits.ms + heldUpMs;
+  }
+
+  endAfterCurrent(): void {
+    this.length = this.#position + 1;
   }
 
   get limits(): BatchLimits {
@@ -107,13 +127,14 @@ export class CallQueue implements BatchSource {
 
   following(maxCount: number): QueuedCall[] {
     const calls: QueuedCall[] = [];
-    for (let at = this.#position + 1; at < this.#rows.length && calls.length < maxCount; at++) {
+    for (let at = this.#position + 1; at < this.length && calls.length < maxCount; at++) {
       const call = this.#callAt(at);
       this.#preparedCalls.set(at, call);
       if (!tryJoinBatch(call)) break;
       calls.push(call);
     }
     this.#rules.watch?.writeStarts();
+    if (calls.length > 0) this.#batchDeadlineMs = performance.now() + this.limits.ms;
     return calls;
   }
 

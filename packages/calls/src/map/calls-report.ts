@@ -1,7 +1,8 @@
 // The report in which a task returns the outcomes of its calls, either as its result or inside its error.
 import { AcmeError } from "@acme/protocol";
 import type { CallUsage } from "@acme/runs";
-import { decodeError } from "@acme/serialize";
+import { runningTask } from "@acme/runtime/task";
+import { decodeError, encodeValue } from "@acme/serialize";
 
 /** The outcomes of one task's calls, in order. Calls that the task hands back without running them are omitted. */
 export interface CallsReport {
@@ -41,6 +42,20 @@ export interface CallLocation {
   readonly host: string;
   /** Id of the batch system's job; empty without one. */
   readonly jobId: string;
+}
+
+/** What a task logs while a call holds up its batch. The report has the calls before that one. */
+export interface HeldUpEvent {
+  readonly key: string;
+  readonly report: CallsReport;
+}
+
+/** The task's final report has these calls again, so it does no harm if the event is lost. */
+export async function reportHeldUp(topic: string | undefined, report: CallsReport): Promise<void> {
+  const task = runningTask();
+  if (topic === undefined || task?.logEvent === undefined) return;
+  const event: HeldUpEvent = { key: task.key, report };
+  task.logEvent(topic, (await encodeValue(event, { isResult: true })).frames);
 }
 
 /** Carries the report of a task whose calls failed. {@link reportIn} unwraps it, so users never see it. */

@@ -27,8 +27,9 @@ export class ResultCommit {
     this.#parts = parts;
   }
 
-  get hasResults(): boolean {
-    return this.#group.length > 0;
+  /** Whether the group is large or old enough to be flushed. */
+  get isDue(): boolean {
+    return this.#parts.store?.isDue === true;
   }
 
   /** Adds the current call, whose result has been put into the store. */

@@ -10,17 +10,17 @@ import { isPromise } from "@acme/serialize";
 import { recordCallStart } from "../begun-calls.js";
 import { checkOutputsWritten, type FilePattern } from "../command/declared-files.js";
 import { explainFailure } from "../errors.js";
-import { callLimits } from "../limits.js";
 import { type PythonReport, resultToStore } from "../python/python-result.js";
 import type { CallJob, ResultStore, SentCalls } from "./call-job.js";
 import { callOnce } from "./call-once.js";
 import { CallQueue, type QueuedCall } from "./call-queue.js";
 import { TaskWatch } from "./call-watch.js";
-import type { CallsReport, Measured } from "./calls-report.js";
+import { type CallsReport, type Measured, reportHeldUp } from "./calls-report.js";
 import { watchGenerators } from "./copied-generators.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { ScriptWatch } from "./edited-scripts.js";
 import { ResultCommit } from "./result-commit.js";
+import { SlowCalls } from "./slow-calls.js";
 import { TaskReport } from "./task-report.js";
 import { threadCpuMs, threadUsage } from "./thread-usage.js";
 
@@ -35,8 +35,7 @@ export class TaskCalls {
   readonly #commit: ResultCommit;
   /** The time of the calls that have ended, with the storing of their results. */
   #elapsedMs = 0;
-  /** What is being done for earlier calls while the task waits for a slow one. */
-  #meanwhile: Promise<void> | undefined;
+  readonly #slowCalls: SlowCalls;
 
   constructor(
     job: CallJob,
@@ -61,6 +60,8 @@ export class TaskCalls {
     });
     const elapsedMs = () => this.#elapsedMs;
     this.#commit = new ResultCommit({ job, store, watch, report: this.#report, elapsedMs });
+    const announce = () => reportHeldUp(job.heldUpTopic, this.report);
+    this.#slowCalls = new SlowCalls(this.#queue, this.#commit, announce);
   }
 
   get report(): CallsReport {
@@ -76,7 +77,7 @@ export class TaskCalls {
     const [queue, report] = [this.#queue, this.#report];
     // Skip measuring if the task has several calls (which means they are short) and the run has no journal
     // in which to record their usage.
-    const measures = context.logs !== null || queue.length === 1 ? this.#job.measures : undefined;
+    const measures = context.logs !== null || queue.isSingle ? this.#job.measures : undefined;
     const scripts = this.#job.scripts && new ScriptWatch(this.#job.scripts);
     // A call that is to run again adds nothing to the report.
     while (report.length < queue.length) {
@@ -120,7 +121,7 @@ export class TaskCalls {
       }
       report.addCall(call, value, this.#ownMs(queued, startMs, returnedMs), usage ?? null);
       if (this.#endsAfter(queued, startMs)) return;
-      if (this.#store?.isDue) await this.#commit.flush();
+      if (this.#commit.isDue) await this.#commit.flush();
     }
   }
 
@@ -142,7 +143,7 @@ export class TaskCalls {
   #endsAfter({ context }: QueuedCall, startMs: number): boolean {
     this.#elapsedMs += Math.max(performance.now() - startMs - context.setUpMs, context.pythonMs);
     throwIfCancelled();
-    if (this.#meanwhile !== undefined) return true;
+    if (this.#slowCalls.hasFailed) return true;
     // Do not stop during a Python batch, whose finished calls would be lost. Python enforces the same
     // limits itself.
     if (this.#queue.running !== undefined) return false;
@@ -188,32 +189,12 @@ export class TaskCalls {
 
   #runCall(call: CurrentCall, inputs: readonly unknown[]): unknown {
     const result = call.run(() => callOnce(this.#job, call, inputs));
-    // What this thread does during a JavaScript function would be observed as part of that.
-    const isInProcess = this.#job.measures === "process" && this.#queue.length > 1;
-    return isInProcess ? this.#waitFor(result) : result;
-  }
-
-  /** Waits for a call in another process. If it is slow, the results before it are committed meanwhile. */
-  async #waitFor(pendingCall: unknown): Promise<unknown> {
-    const timer = setTimeout(() => {
-      if (!this.#commit.hasResults) return;
-      this.#meanwhile = this.#commit.flush();
-      this.#meanwhile.catch(() => {});
-    }, callLimits.flushMs);
-    try {
-      return await pendingCall;
-    } finally {
-      clearTimeout(timer);
-      // If the flush fails, `#meanwhile` stays set, so that `close` ends the task with that error.
-      if (this.#meanwhile) await this.#meanwhile;
-      this.#meanwhile = undefined;
-    }
+    return isPromise(result) && !this.#queue.isSingle ? this.#slowCalls.waitFor(result) : result;
   }
 
   async close(): Promise<void> {
     try {
-      await this.#queue.close();
-      await this.#meanwhile;
+      await this.#queue.close().finally(() => this.#slowCalls.close());
       await this.#commit.flush();
     } finally {
       this.#watch?.close();
@@ -231,7 +212,7 @@ export class TaskCalls {
     }
     if (store !== undefined)
       return call.held ? this.#storeHeld(store, call, value) : store.put(call.taskId, value);
-    return this.#queue.length === 1 || isPrimitive(value) ? value : this.#report.encode(value);
+    return this.#queue.isSingle || isPrimitive(value) ? value : this.#report.encode(value);
   }
 
   /** Stores a result whose arrays Python writes, and gives Python the layouts of the calls that follow. */

@@ -311,10 +311,14 @@ export class Session {
     this.#loop.post({ type: "said", message });
   }
 
-  /** Subscribes to a topic's events for the duration of the current connection. */
-  subscribe(topic: string, listener: (event: WireMap) => void): void {
+  /** Subscribes to a topic's events for the duration of the current connection. Returns how to unsubscribe. */
+  subscribe(topic: string, listener: (event: WireMap) => void): () => void {
     this.#subscribers.set(topic, listener);
     this.say({ op: "subscribe-topic", topic });
+    return () => {
+      this.#subscribers.delete(topic);
+      if (this.isOpen) this.say({ op: "unsubscribe-topic", topic });
+    };
   }
 
   /** Cancels all of this client's futures with these keys. With `force`, other clients' too. */

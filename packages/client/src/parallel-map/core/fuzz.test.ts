@@ -143,6 +143,7 @@ class AnyMap {
     const fault = this.#fault();
     if (this.random(15) === 0) return { type: "task-failed", taskId, fault };
     if (this.random(40) === 0) return { type: "task-forgotten", taskId, fault };
+    if (batch.indexes.length > 1 && this.random(10) === 0) return this.#holdUp(batch);
     const made = this.random(8) === 0 ? 1 + this.random(batch.indexes.length) : undefined;
     const ends = batch.indexes.slice(0, made).map((index): CallEnd => {
       const durationMs = this.random(2) / 2 + this.random(20) / 10;
@@ -150,6 +151,17 @@ class AnyMap {
       return { index, ok: true, durationMs, payload: index };
     });
     return { type: "task-ended", taskId, ends };
+  }
+
+  #holdUp(batch: CallBatch): MapEvent {
+    const before = batch.indexes.slice(0, this.random(batch.indexes.length));
+    const failed = before.filter(() => this.random(10) === 0);
+    const kept = [...failed, batch.indexes[before.length] as number];
+    this.open.push({ ...batch, indexes: kept });
+    const ends = before
+      .filter((index) => !failed.includes(index))
+      .map((index): CallEnd => ({ index, ok: true, durationMs: 1, payload: index }));
+    return { type: "task-held-up", taskId: batch.taskId, ends, kept };
   }
 
   #fault(): Fault {

@@ -35,6 +35,24 @@ export function onTaskEnded(turn: Turn, taskId: TaskId, ends: readonly CallEnd[]
   const indexes = turn.state.tasks.get(taskId)?.indexes ?? [];
   if (!forgetTask(turn.state, taskId)) return;
   turn.state.returned.push(indexes.slice(ends.length));
+  onCallsEnded(turn, ends);
+}
+
+/** Handles the results before a slow call, and requeues the calls behind it, so that none of them waits for it. */
+export function onTaskHeldUp(
+  turn: Turn,
+  { taskId, ends, kept }: Extract<MapEvent, { type: "task-held-up" }>,
+): void {
+  const { state } = turn;
+  const task = state.tasks.get(taskId);
+  if (task === undefined) return;
+  state.tasks.set(taskId, { ...task, indexes: kept });
+  state.sent -= task.indexes.length - kept.length;
+  state.returned.push(task.indexes.slice(ends.length + kept.length));
+  onCallsEnded(turn, ends);
+}
+
+function onCallsEnded(turn: Turn, ends: readonly CallEnd[]): void {
   for (const end of ends) {
     if (turn.state.end !== null) return;
     recordDuration(turn.state, end.durationMs);
@@ -45,9 +63,9 @@ export function onTaskEnded(turn: Turn, taskId: TaskId, ends: readonly CallEnd[]
 
 /** Handles a task that failed as a whole. A batch is resent as single calls to find the faulty call. */
 export function onTaskFailed(turn: Turn, taskId: TaskId, fault: Fault): void {
-  const indexes = turn.state.tasks.get(taskId)?.indexes ?? [];
+  const { indexes = [], sentIndexes = [] } = turn.state.tasks.get(taskId) ?? {};
   if (!forgetTask(turn.state, taskId)) return;
-  if (indexes.length > 1) turn.state.neverBatch.push(indexes);
+  if (sentIndexes.length > 1) turn.state.neverBatch.push(indexes);
   else for (const index of indexes) onFailed(turn, index, fault);
 }
 
@@ -79,7 +97,7 @@ export function onTaskForgotten(turn: Turn, taskId: TaskId, fault: Fault): void 
 export function onKilled(turn: Turn, event: Extract<MapEvent, { type: "killed" }>): void {
   const { state, out } = turn;
   const { index, size, fault, lostAttempts } = event;
-  const [taskId] = [...state.tasks].find(([, { indexes }]) => indexes[0] === index) ?? [];
+  const [taskId] = [...state.tasks].find(([, task]) => task.sentIndexes[0] === index) ?? [];
   if (taskId === undefined || state.retries.get(index)?.size !== size) return;
   out.cancel.push(taskId);
   if (lostAttempts !== undefined) restoreAttempts(state, index, lostAttempts);

@@ -11,7 +11,7 @@ import {
 } from "./batching.js";
 import { mapCoreLimits } from "./limits.js";
 import { reportRemaining } from "./remaining-work.js";
-import type { CallBatch, LargeValue, MapState, OpenTask, Queue, Turn } from "./state.js";
+import type { CallBatch, LargeValue, MapState, Queue, Turn } from "./state.js";
 
 /** Sends as many tasks as the limits allow, requests more inputs, and sets the next wake-up time. */
 export function sendAndPull(turn: Turn): void {
@@ -65,7 +65,7 @@ function sendWaiting(turn: Turn): void {
 }
 
 /** Takes up to `maxCalls` calls from a queue. The large values of calls after the first are limited to `taskBytes`. */
-function takeCalls({ sizes }: MapState, queue: Queue<number>, maxCalls: number): OpenTask {
+function takeCalls({ sizes }: MapState, queue: Queue<number>, maxCalls: number) {
   if (sizes.size === 0) return { indexes: queue.take(maxCalls), copiedBytes: 0 };
   const inTask = new Set<LargeValue>();
   let addedBytes = 0;
@@ -86,7 +86,7 @@ function send({ state, out }: Turn, queue: Queue<number>, maxCalls: number): voi
   const task = takeCalls(state, queue, maxCalls);
   const { indexes } = task;
   const taskId = ++state.lastTaskId;
-  state.tasks.set(taskId, task);
+  state.tasks.set(taskId, { ...task, sentIndexes: indexes });
   state.copiedBytes += task.copiedBytes;
   state.sent += indexes.length;
   const retry = state.retries.get(indexes[0] as number);

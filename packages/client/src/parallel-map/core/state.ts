@@ -58,6 +58,8 @@ export interface CallSize {
 
 /** A task that was sent. */
 export interface OpenTask {
+  /** The calls that it was sent with, and those of them whose outcome it still owes. */
+  readonly sentIndexes: readonly number[];
   readonly indexes: readonly number[];
   /** The size of the large values that were serialized for this task. */
   readonly copiedBytes: number;
@@ -90,6 +92,11 @@ export type MapEvent =
   | { type: "packed"; bytesPerCall: number }
   /** A task has returned. If it stopped early, `ends` covers only its first calls. */
   | { type: "task-ended"; taskId: TaskId; ends: readonly CallEnd[] }
+  /**
+   * A call holds up its batch. The task reports the successes before it, and keeps only the calls in `kept`. It will
+   * not start the others.
+   */
+  | { type: "task-held-up"; taskId: TaskId; ends: readonly CallEnd[]; kept: readonly number[] }
   /** A task has failed as a whole, for example because its worker died or its result was lost. */
   | { type: "task-failed"; taskId: TaskId; fault: Fault }
   /** The scheduler was restarted and no longer knows the task. This does not count as a failed attempt. */

@@ -16,6 +16,7 @@ import {
   onTaskEnded,
   onTaskFailed,
   onTaskForgotten,
+  onTaskHeldUp,
   stop,
 } from "./outcomes.js";
 import { sendAndPull } from "./sending.js";
@@ -83,6 +84,9 @@ function apply(turn: Turn, event: MapEvent): void {
       return;
     case "task-ended":
       onTaskEnded(turn, event.taskId, event.ends);
+      return;
+    case "task-held-up":
+      onTaskHeldUp(turn, event);
       return;
     case "task-failed":
       onTaskFailed(turn, event.taskId, event.fault);

@@ -136,7 +136,7 @@ export class JobSender implements CallSender {
   /** Returns the event with a larger job size added for calls that ran out of memory, if the options allow it. */
   #withLargerJob(event: MapEvent, jobs: BatchJobs): MapEvent {
     const batch = "taskId" in event ? this.#batches.get(event.taskId) : undefined;
-    if (batch === undefined || !("taskId" in event)) return event;
+    if (batch === undefined || !("taskId" in event) || event.type === "task-held-up") return event;
     this.#batches.delete(batch.taskId);
     const addRetrySize = (fault: Fault): Fault => {
       const { error, worker } = fault.payload as FailedCall;

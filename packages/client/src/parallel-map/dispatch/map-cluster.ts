@@ -184,9 +184,11 @@ export async function buildMapTask(
   const share = callResourcesFor(definition);
   const scripts = folder && submittedScripts(definition, folder.files);
   const isUnmeasured = isHere || isOnDask || ranks !== undefined;
+  const prefix = keyPrefixOf(definition, name);
   const job: CallJob = {
     ...callFields,
     ...limits,
+    heldUpTopic: prefix,
     context: { ...context, repeats: isPython ? await repeatCounts(inputs, idOf) : knownRepeats },
     ...(!isUnmeasured && { measures: isFunction ? "thread" : "process" }),
     ...(scripts && { scripts }),
@@ -204,12 +206,6 @@ export async function buildMapTask(
   // Workers use this name in warnings, errors and logs.
   Object.defineProperty(task, "name", { value: fn.name || "anonymous" });
   const { shared, snapshot } = inputs;
-  // Keys are not content hashes: each run must compute its own results, since the function may be random.
-  // All coordinators of a detached run use the same keys, so that workers can continue their running calls.
-  const prefix = mapKeyPrefix(
-    name,
-    (definition.coordinator?.id ?? randomUUID()).replaceAll("-", ""),
-  );
   const placement = taskOptions(definition, isFunction && sharesGpus(definition));
   const limitsOf = inputs.requests && ((index: number) => limitsOfCall(definition, index));
   const batchMark = definition.coordinator ? `s${folder?.session}` : "";
@@ -235,6 +231,13 @@ export async function buildMapTask(
   // different times.
   return { ...common, prefix: internalKey(`store_${prefix}`), shared: [], python };
 }
+
+/**
+ * Keys are not content hashes: each run must compute its own results, since the function may be random. All
+ * coordinators of a detached run use the same keys, so that workers can continue their running calls.
+ */
+const keyPrefixOf = ({ coordinator }: MapDefinition, name: string): string =>
+  mapKeyPrefix(name, (coordinator?.id ?? randomUUID()).replaceAll("-", ""));
 
 /** @throws ArgumentError if the calls should continue from their checkpoints, but cannot */
 function continuesCalls({ options, isHere }: MapDefinition, isOnDask: boolean): boolean {

@@ -57,7 +57,7 @@ export class TaskDescriptions {
 
   /** Must see an event before the core does, which releases the inputs. */
   onEvent(event: MapEvent): void {
-    if (!("taskId" in event)) return;
+    if (!("taskId" in event) || event.type === "task-held-up") return;
     const batch = this.#sent.get(event.taskId);
     if (batch === undefined) return;
     this.#sent.delete(event.taskId);

@@ -1,11 +1,11 @@
 // Submits the tasks of a map to a scheduler, and reports their results and failures. The function is
 // serialized once per map, and finished tasks are released.
 
-import { type CallsReport, reportIn, type SentCalls } from "@acme/calls";
+import { type CallsReport, type HeldUpEvent, reportIn, type SentCalls } from "@acme/calls";
 import { lostInputsReason, type TaskKey, unknownKeyReason } from "@acme/protocol";
 import { PythonException } from "@acme/python";
 import { groupBy } from "@acme/runtime/values";
-import { isPromise } from "@acme/serialize";
+import { decodeValue, isPromise } from "@acme/serialize";
 import type { Client } from "../../client.js";
 import { CancelledError } from "../../errors.js";
 import { packCalls, type TemplateCache } from "../../graph/pack.js";
@@ -58,6 +58,8 @@ export class TaskSender implements CallSender {
    */
   #retainedTask: FutureRecord | undefined;
   #hasReportedRemaining = false;
+  /** Set once the map listens for batches that are held up. */
+  #unsubscribe: (() => void) | undefined;
   /** Set once a worker has found that its threads cannot have the program's directory or time zone. */
   #executor: Pick<TaskOptions, "executor"> | undefined;
   /** The warning texts seen so far. They exclude call numbers, so that a repeated warning is printed once. */
@@ -78,6 +80,11 @@ export class TaskSender implements CallSender {
     const retainedKey = this.#retainedTask?.key;
     if (retainedKey && batches.some((batch) => batchTaskKey(this.#task, batch) === retainedKey))
       this.#retain(undefined);
+    if (this.#unsubscribe === undefined && batches.some(({ indexes }) => indexes.length > 1)) {
+      this.#unsubscribe = this.#session.subscribe(this.#task.prefix, (frames) => {
+        this.#onHeldUp(frames as unknown as Uint8Array[]).catch(this.#listener.onFatal);
+      });
+    }
     const optionsFor = (batch: CallBatch) => perTaskOptions(this.#task, batch);
     for (const group of groupBy(batches, (batch) => JSON.stringify(optionsFor(batch))).values()) {
       for (const { taskId } of group) this.#records.set(taskId, undefined);
@@ -115,6 +122,7 @@ export class TaskSender implements CallSender {
   close(): void {
     this.reportRemaining(noRemainingTasks);
     this.#stopped.abort();
+    this.#unsubscribe?.();
     this.cancel([...this.#records.keys()]);
     this.#retain(undefined);
   }
@@ -170,10 +178,10 @@ export class TaskSender implements CallSender {
       onPosted: (records) => {
         const cancelled: TaskKey[] = [];
         for (let i = 0; i < batches.length; i++) {
-          const { taskId } = batches[i] as CallBatch;
           const record = records[i] as FutureRecord;
-          const sent = { record, connection: session.connectionChanges };
-          if (this.#records.has(taskId)) this.#trackTask(batches[i] as CallBatch, sent);
+          const batch = batches[i] as CallBatch;
+          const sent = { batch, record, connection: session.connectionChanges };
+          if (this.#records.has(batch.taskId)) this.#trackTask(sent);
           else {
             cancelled.push(record.key);
             session.release(record);
@@ -184,15 +192,14 @@ export class TaskSender implements CallSender {
     });
   }
 
-  #trackTask({ taskId, indexes }: CallBatch, sent: SentTask): void {
+  #trackTask(sent: SentTask): void {
     const { record, connection } = sent;
+    const { taskId, indexes } = sent.batch;
     this.#records.set(taskId, sent);
     this.#sentCount += 1;
     this.#retain(undefined);
     const onReport = (report: CallsReport) => {
-      for (const { at, text } of report.logs) this.#listener.onLog(indexes[at] as number, text);
-      this.#warnOnce(indexes, report);
-      callOutcomes(indexes, report)
+      this.#outcomesIn(report, sent)
         .then((ends) => this.#listener.onEvent({ type: "task-ended", taskId, ends }))
         .catch(this.#listener.onFatal);
     };
@@ -220,6 +227,34 @@ export class TaskSender implements CallSender {
       },
       failed: () => onError(getFailure(record)),
     });
+  }
+
+  /** Shows the output of a report's calls, and returns their outcomes. Calls that the task has given up are left out. */
+  async #outcomesIn(report: CallsReport, { batch: { indexes }, kept }: SentTask) {
+    const isOwed = (index: number) => kept?.has(index) ?? true;
+    for (const { at, text } of report.logs)
+      if (isOwed(indexes[at] as number)) this.#listener.onLog(indexes[at] as number, text);
+    this.#warnOnce(indexes, report);
+    const ends = await callOutcomes(indexes, report);
+    return kept ? ends.filter(({ index }) => isOwed(index)) : ends;
+  }
+
+  /** Reports the successes before a slow call. Failures wait for the end of the task, whose listeners examine them. */
+  async #onHeldUp(frames: readonly Uint8Array[]): Promise<void> {
+    const { key, report } = (await decodeValue(frames)) as HeldUpEvent;
+    const sent = [...this.#records.values()].find((one) => one?.record.key === key);
+    if (sent === undefined) return;
+    const { taskId, indexes } = sent.batch;
+    const all = await callOutcomes(indexes, report);
+    // The task may have ended meanwhile, or be running for the second time after its worker was lost.
+    if (!this.#records.has(taskId) || sent.kept !== undefined) return;
+    const failed = all.flatMap(({ ok, index }) => (ok ? [] : index));
+    const kept = [...failed, indexes[all.length] as number];
+    sent.kept = new Set(kept);
+    for (const { at, text } of report.logs)
+      if (all[at]?.ok) this.#listener.onLog(indexes[at] as number, text);
+    const ends = all.filter(({ ok }) => ok);
+    this.#listener.onEvent({ type: "task-held-up", taskId, ends, kept });
   }
 
   #warnOnce(indexes: readonly number[], { warning }: CallsReport): void {
@@ -295,6 +330,9 @@ export class TaskSender implements CallSender {
 
 /** A task that the scheduler has, until it is released. */
 interface SentTask {
+  readonly batch: CallBatch;
+  /** The calls whose outcome the task still owes, once one of them has held it up. */
+  kept?: ReadonlySet<number>;
   readonly record: FutureRecord;
   /** The value of `connectionChanges` when the task was sent. */
   readonly connection: number;
