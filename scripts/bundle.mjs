@@ -17,12 +17,13 @@ import {
 import { basename, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { build, version } from "esbuild";
+import { joinModules } from "./join-modules.mjs";
 
 const packages = fileURLToPath(new URL("../packages", import.meta.url));
 
 /** Started rather than imported, each alone in its thread or process. */
 const programs = {
-  acme: ["src/cli.ts"],
+  acme: ["src/cli.ts", "src/joined/joined-main.ts", "src/joined/joined-hooks.ts"],
   client: ["src/parallel-map/detached/coordinator-main.ts"],
   jobqueue: ["src/shell/watchdog-main.ts"],
   mpi: ["src/team/member-main.ts", "src/team/member-thread.ts"],
@@ -87,9 +88,12 @@ function addLaunchers(files) {
     const [, name, suffix] = /^(.*)\.(c?js)$/.exec(file) ?? [];
     if (!cached.includes(name)) continue;
     const program = `${name}.program.${suffix}`;
-    const load = suffix === "cjs" ? "require" : "await import";
+    const load =
+      suffix === "cjs"
+        ? `require("./${program}")`
+        : `await (await import("./${program}")).finished`;
     files.set(program, contents);
-    files.set(file, `${enableCompileCache}${load}("./${program}");\n`);
+    files.set(file, `${enableCompileCache}${load};\n`);
   }
 }
 
@@ -110,6 +114,19 @@ const shipped = {
 export async function bundlePackages() {
   const areNew = await Promise.all(packageNames().map(bundlePackage));
   if (areNew.includes(true)) writeOutsiders();
+  await writeJoined();
+}
+
+/** The script from which `acme serve` starts: the command, and the functions that its in-process worker loads. */
+async function writeJoined() {
+  const target = join(packages, "acme/dist/bundle");
+  const stamp = `// ${stampOf(allRoots())}\n`;
+  const file = join(target, "joined.js");
+  if (existsSync(file) && readFileSync(file, "utf8").startsWith(stamp)) return;
+  const ofCalls = named(shipped.calls).map(([name]) => `calls/${name}.js`);
+  const { script, inputs } = await joinModules(packages, ["acme/cli.program.js", ...ofCalls]);
+  replace(join(target, "joined.third-party.txt"), noticesOf(packages, inputs));
+  replace(file, stamp + withClassNames(script));
 }
 
 /** What another branch left behind is no package. */
@@ -437,8 +454,9 @@ function stampOf(roots) {
       .map((file) => join(root, "src", file)),
   );
   const manifests = roots.map((root) => join(root, "package.json"));
+  const scripts = ["bundle.mjs", "join-modules.mjs"].map((name) => join(import.meta.dirname, name));
   const hash = createHash("sha256").update(version);
-  for (const file of [fileURLToPath(import.meta.url), ...manifests, ...sources.sort()]) {
+  for (const file of [...scripts, ...manifests, ...sources.sort()]) {
     const { mtimeMs, size } = statSync(file);
     hash.update(`${file} ${mtimeMs} ${size}\n`);
   }

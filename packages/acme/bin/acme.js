@@ -13,4 +13,9 @@ process.stdout.on("error", ({ code, message }) => {
   process.exit(1);
 });
 process.stderr.on("error", () => {});
-await import("../dist/bundle/cli.js");
+
+// Commands that seldom load a user's JavaScript start from one script. With such code it costs more than it saves.
+const [command, ...words] = process.argv.slice(2);
+const namesNoJavaScript = (word) => /^(?:-c|--command)(?:=|$)|\.py(?:[#:]|$)/.test(word);
+const isJoined = command === "serve" || (command === "map" && words.some(namesNoJavaScript));
+await import(isJoined ? "../dist/bundle/joined-main.js" : "../dist/bundle/cli.js");

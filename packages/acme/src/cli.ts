@@ -1,6 +1,6 @@
 // The entry point of the `acme` command. Messages for people go to stderr, and output for shells and programs to
 // stdout. No other file of this package may handle signals or exit the process. Each action imports its own code,
-// so that a command does not wait for the others to load. `actions` has one method per subcommand; the `try` block
+// so that a command does not wait for the others to load. `actions` has one method per subcommand; `main`
 // below it parses the command line (see program.ts) and runs one.
 
 import { createRequire } from "node:module";
@@ -190,16 +190,21 @@ const actions: Actions = {
 const require = createRequire(import.meta.url);
 const { version } = require("@acme/acme/package.json") as { version: string };
 
-try {
-  // The flags of this command are not meant for the user's code.
-  const hideFlags = async () => (await import("@acme/runtime")).setProgramArguments({ args: [] });
-  await createProgram(actions, version).hook("preAction", hideFlags).parseAsync();
-} catch (error) {
-  // Commander also throws for `--help`, with exit code 0.
-  if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : 2;
-  else await reportError(error);
-  if (error instanceof CommanderError && error.code === "commander.missingArgument")
-    await printHiddenRunsHint();
+/** Launchers await this. The joined script, which has this module too, cannot await at the top level. */
+export const finished = main();
+
+async function main(): Promise<void> {
+  try {
+    // The flags of this command are not meant for the user's code.
+    const hideFlags = async () => (await import("@acme/runtime")).setProgramArguments({ args: [] });
+    await createProgram(actions, version).hook("preAction", hideFlags).parseAsync();
+  } catch (error) {
+    // Commander also throws for `--help`, with exit code 0.
+    if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : 2;
+    else await reportError(error);
+    if (error instanceof CommanderError && error.code === "commander.missingArgument")
+      await printHiddenRunsHint();
+  }
 }
 
 /** The user of `acme sbatch` may not know that there is a run folder to name. */

@@ -63,6 +63,7 @@ export { type StoredModules, useStoredModules } from "./load/stored-modules.js";
 export type { ModuleEvent } from "./load/watch-hooks.js";
 export { hasReceivedCode, type ModuleWatch, watchModules } from "./load/watch-modules.js";
 export { isPromise, type MaybePromise } from "./maybe-promise.js";
+export type { JoinedModules } from "./modules/joined-modules.js";
 export { applySetUp } from "./set-up/apply-set-up.js";
 export { findSetUp } from "./set-up/find-set-up.js";
 export { isUnrelatedSetUp } from "./set-up/repeated-imports.js";

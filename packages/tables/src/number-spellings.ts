@@ -30,7 +30,7 @@ export function withoutCommaGroups(cells: string[]): string[] {
 }
 
 /** Also matches Indian grouping, as in `12,34,567`. */
-const digits = String.raw`(?:\d*|[1-9]\d{0,2}(?:[\s'’.,]\d{2})*(?:[\s'’.,]\d{3})+)(?:[.,]\d+)?`;
+const digits = String.raw`(?:\d*|[1-9]\d{0,2}(?:[\s'\u2019.,]\d{2})*(?:[\s'\u2019.,]\d{3})+)(?:[.,]\d+)?`;
 const sign = String.raw`[-+\u2212\u2013]?`;
 const unit = String.raw`(?:\s?[%\p{Sc}]\s?)?`;
 const formattedNumber = new RegExp(

@@ -68,6 +68,8 @@ def find_node() -> str:
         problem = "there is no `node` on the PATH or in the active environment"
     code: ErrorCode = "NODE_MISSING"
     for node in filter(None, nodes):
+        if _is_recent_binary(node):
+            return os.path.abspath(node)
         output = _identify(node)
         version = re.search(r"^v(\d+)\.(\d+)\..*", output, re.MULTILINE)
         if version is None:
@@ -102,6 +104,25 @@ def own_environment() -> str | None:
 def _environment_folders() -> list[str]:
     prefixes = (own_environment(), os.environ.get("CONDA_PREFIX"), os.environ.get("VIRTUAL_ENV"))
     return [os.path.join(prefix, "bin") for prefix in prefixes if prefix]
+
+
+def _is_recent_binary(node: str) -> bool:
+    """Whether this is Node itself, in a recent version by the C header that was installed with it.
+
+    That spares most installations a start of Node only to ask for its version.
+    """
+    binary = Path(node).resolve()
+    try:
+        header = (binary.parent.parent / "include/node/node_version.h").read_bytes()
+        with binary.open("rb") as file:
+            is_script = file.read(2) == b"#!"
+    except OSError:
+        return False
+    version = re.search(rb"NODE_MAJOR_VERSION (\d+)\s+#define NODE_MINOR_VERSION (\d+)", header)
+    # A version manager's compiled wrapper is a link to a file of another name.
+    if version is None or is_script or binary.name != "node":
+        return False
+    return (int(version[1]), int(version[2])) >= OLDEST_NODE
 
 
 def _without_wrapper(node: str, output: str) -> str:

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 from unittest import mock
 
-from acme_js._node import find_node
+from acme_js._node import NodeError, find_node
 
 BINARY = os.path.realpath(find_node())
 
@@ -18,7 +18,8 @@ class Wrappers(unittest.TestCase):
     def setUp(self) -> None:
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
-        self.node = pathlib.Path(folder.name, "node").resolve()
+        self.node = pathlib.Path(folder.name, "bin/node").resolve()
+        self.node.parent.mkdir()
 
     def found(self, script: str | None = None) -> str:
         if script is not None:
@@ -34,6 +35,23 @@ class Wrappers(unittest.TestCase):
 
     def test_skips_a_shim_that_prints_messages(self) -> None:
         self.assertEqual(self.found(f'#!/bin/sh\necho start\n"{BINARY}" "$@"\necho end'), BINARY)
+
+    def install_header(self, major: int) -> None:
+        header = self.node.parent.parent / "include/node/node_version.h"
+        header.parent.mkdir(parents=True)
+        header.write_text(f"#define NODE_MAJOR_VERSION {major}\n#define NODE_MINOR_VERSION 0\n")
+
+    def test_does_not_start_a_binary_whose_header_is_recent(self) -> None:
+        self.install_header(22)
+        self.assertEqual(self.found("not a program"), str(self.node))
+
+    def test_asks_a_binary_whose_header_is_old(self) -> None:
+        self.install_header(18)
+        self.assertRaisesRegex(NodeError, "does not report a version", self.found, "not a program")
+
+    def test_asks_a_script_whatever_the_header_says(self) -> None:
+        self.install_header(22)
+        self.assertRaisesRegex(NodeError, "is v18.1.0", self.found, "#!/bin/sh\necho v18.1.0")
 
     def test_keeps_a_link(self) -> None:
         self.node.symlink_to(BINARY)

@@ -11,6 +11,7 @@ import { hostname } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { localUrl } from "../modules/installed-here.js";
+import { joinedModules } from "../modules/joined-modules.js";
 import { importFrom, importUrl, stripQuery, toNamespace } from "../modules/native-import.js";
 import { filePath, resolveSpecifier } from "../modules/specifiers.js";
 import { isLoadable } from "../modules/stored-texts.js";
@@ -136,6 +137,7 @@ function isAlias(specifier: string, parentUrl: string): boolean {
 }
 
 function requireFrom(parentUrl: string, specifier: string): unknown {
+  joinedModules?.share();
   const base = parentUrl.startsWith("file:") ? stripQuery(parentUrl) : import.meta.url;
   return createRequire(base)(filePath(specifier) ?? specifier);
 }

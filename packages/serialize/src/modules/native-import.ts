@@ -9,6 +9,7 @@ import { getOrInsert } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { FunctionShipError } from "../ship-error.js";
+import { joinedModules } from "./joined-modules.js";
 
 type Importer = (specifier: string) => Promise<Record<string, unknown>>;
 
@@ -18,6 +19,7 @@ export function compileWithImports(
   parameters: readonly string[],
   options: { filename: string; lineOffset?: number },
 ): (...args: unknown[]) => unknown {
+  joinedModules?.share();
   silenceLoaderWarning();
   if (options.lineOffset) lineOffsets.set(text, options.lineOffset);
   const importModuleDynamically = vm.constants.USE_MAIN_CONTEXT_DEFAULT_LOADER;
@@ -38,6 +40,8 @@ export async function importFrom(
   parentUrl: string,
   specifier: string,
 ): Promise<Record<string, unknown>> {
+  const joined = joinedModules?.find(specifier);
+  if (joined !== undefined) return joined;
   const filename = fileURLToPath(
     parentUrl.startsWith("file:") ? stripQuery(parentUrl) : import.meta.url,
   );
