@@ -77,6 +77,7 @@ export { returnResults } from "./map/make-calls.js";
 export { missedUsageIn } from "./map/missed-usage.js";
 export type { WatchRules } from "./map/session-watch.js";
 export { setUpExecutor } from "./map/set-up-executor.js";
+export { type SpareSpec, startSparePython } from "./map/spare-python.js";
 export { isProgramsVariable } from "./map/variable-changes.js";
 export { type FolderSign, type FolderView, viewFolder, writeResults } from "./map/write-results.js";
 export { currentValue, machineId } from "./observe/current-state.js";
@@ -87,8 +88,8 @@ export { UserFiles } from "./observe/user-files.js";
 export { isSecret, isUsersVariable, variableState } from "./observe/variables.js";
 export { callAttachedPython } from "./python/attached-python.js";
 export type { PythonResult } from "./python/python-result.js";
-export { anyCode, callEnvironment, type PythonSpec, type SpareSpec } from "./python/python-spec.js";
-export { callPython, endPythonMap, startPython, startSparePython } from "./python/run-python.js";
+export { anyCode, callEnvironment, type PythonSpec } from "./python/python-spec.js";
+export { callPython, startPython } from "./python/run-python.js";
 export {
   type CallStarts,
   continuedCalls,

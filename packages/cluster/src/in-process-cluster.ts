@@ -1,12 +1,12 @@
 // `InProcessCluster` runs a scheduler and its workers in the current thread, connected in memory. It is for tasks
-// that only supervise other processes, as those of a map of a Python function or a program do. Start at `start`.
+// that only supervise other processes, as those of a map of a Python function or a program do. Start at `grow`.
 //
 // Other programs, such as `acme status`, reach it by TLS like any local cluster. Its ports are open from the start,
 // but the certificates are made only when they are needed.
 import { availableParallelism } from "node:os";
 import type { Security } from "@acme/comm";
 import { dashboardLink } from "@acme/credentials/dashboard-link";
-import { machineMemoryBytes } from "@acme/runtime";
+import { machineMemoryBytes, SharedThread } from "@acme/runtime";
 import type { SchedulerServer } from "@acme/scheduler";
 import type { WorkerServer } from "@acme/worker";
 import type { LocalClusterOptions } from "./local-cluster.js";
@@ -21,52 +21,44 @@ type InProcessOptions = Pick<
 
 const anyInprocName = "inproc://0";
 
-/** @internal It starts without workers: `grow` adds them, and `close` ends them all. */
+/** @internal The first `grow` starts it. It must be closed even if that fails. */
 export class InProcessCluster {
   readonly startsPython = false;
   readonly #options: InProcessOptions;
   readonly #shape: ClusterShape;
   readonly #memoryLimitBytes: number | null;
-  readonly #scheduler: SchedulerServer;
-  readonly #directoryEntry: DirectoryEntry;
+  /** One for each worker, including those that are starting. */
+  readonly #threads: SharedThread[] = [];
   readonly #workers: WorkerServer[] = [];
-  readonly #witness = new SignalWitness((name) => {
-    for (const worker of this.#workers) worker.signalled(name);
-  });
+  #scheduler: SchedulerServer | undefined;
+  #directoryEntry: DirectoryEntry | undefined;
+  #witness: SignalWitness | undefined;
+  #security: Promise<Security> | undefined;
   #closing: Promise<void> | undefined;
 
-  private constructor(
-    options: InProcessOptions,
-    shape: ClusterShape,
-    limitBytes: number | null,
-    { scheduler, getSecurity }: StartedScheduler,
-  ) {
+  /** @throws LocalClusterError for invalid options */
+  constructor(options: InProcessOptions) {
     this.#options = options;
-    this.#shape = shape;
-    this.#memoryLimitBytes = limitBytes;
-    this.#scheduler = scheduler;
-    this.#directoryEntry = new DirectoryEntry(scheduler, getSecurity);
-    void scheduler.ended.then(() => this.close());
-  }
-
-  /** @throws LocalClusterError for invalid options, ConfigError, ListenError */
-  static async start(options: InProcessOptions): Promise<InProcessCluster> {
-    const shape = computeShape(options, availableParallelism());
-    const limitBytes = memoryLimitBytes(options.memoryLimit, shape, machineMemoryBytes());
-    return new InProcessCluster(options, shape, limitBytes, await startSchedulerHere());
+    this.#shape = computeShape(options, availableParallelism());
+    this.#memoryLimitBytes = memoryLimitBytes(
+      options.memoryLimit,
+      this.#shape,
+      machineMemoryBytes(),
+    );
   }
 
   /** The scheduler's address within this thread. */
   get schedulerAddress(): string {
-    return this.#scheduler.addresses.at(-1) as string;
+    return this.#scheduler?.addresses.at(-1) ?? "";
   }
 
   /** The scheduler's address for other programs. */
-  get publicAddress(): string {
-    return this.#scheduler.address;
+  get publicAddress(): string | undefined {
+    return this.#scheduler?.address;
   }
 
   get dashboardLink(): string | null {
+    if (this.#scheduler === undefined) return null;
     const { httpHost: host, httpPort: port, httpToken } = this.#scheduler;
     return port === null ? null : dashboardLink({ host, port }, httpToken);
   }
@@ -87,34 +79,28 @@ export class InProcessCluster {
   /**
    * Starts workers until there is one for each call, or as many as the options allow.
    *
-   * @throws WorkFolderError
+   * @param prepareSlot - runs in a slot of each new worker, before the code of scheduler and workers is loaded
+   * @throws ConfigError, ListenError, WorkFolderError
    */
-  async grow(calls: number): Promise<void> {
-    const { callEnvironment, defaultWorkFolder, startWorker } = await import("@acme/worker");
-    const first = this.#workers.length;
-    const count = Math.min(this.#shape.nWorkers, calls) - first;
-    if (count <= 0) return;
-    const env = callEnvironment();
-    const starts = Array.from({ length: count }, async (_, offset) => {
-      const gpus = this.#options.gpus?.[first + offset];
-      const options = {
-        scheduler: this.schedulerAddress,
-        listen: anyInprocName,
-        name: `local-${first + offset}`,
-        nthreads: this.#shape.threadsPerWorker,
-        memoryLimitBytes: this.#memoryLimitBytes,
-        localDirectory: defaultWorkFolder(),
-        resources: { ...(gpus && { GPU: gpus.length }), ...this.#options.resources },
-        gpus,
-        nanny: null,
-        logLevel: "warn",
-      } as const;
-      const sharedThreadEnv = gpus ? { ...env, CUDA_VISIBLE_DEVICES: gpus.join(",") } : env;
-      this.#workers.push(await startWorker(options, { sharedThreadEnv }));
-    });
+  async grow(calls: number, prepareSlot: (worker: number) => void): Promise<void> {
+    const first = this.#threads.length;
+    const count = Math.min(this.#shape.nWorkers, calls);
+    if (count > first) await this.#addThreads(count, prepareSlot);
+    this.#scheduler ??= await this.#startScheduler();
+    const starts = this.#threads.slice(first).map((one, at) => this.#startWorker(one, first + at));
     // Wait for all, so that `close` finds every worker that has started.
     await Promise.allSettled(starts);
     await Promise.all(starts);
+  }
+
+  /** Runs `action` in a slot of each worker, outside any task. */
+  runInWorkers(action: () => void): void {
+    for (const thread of this.#threads) thread.runInFirstSlot(action);
+  }
+
+  /** Stops the processes that tasks have left for later ones, and waits for them. With `mayStay`, each one decides. */
+  async endKeptProcesses(mayStay: boolean): Promise<void> {
+    await Promise.all(this.#workers.map((worker) => worker.endKeptProcesses(mayStay)));
   }
 
   /** Workers on standby use almost no CPU time until tasks are submitted. */
@@ -128,33 +114,63 @@ export class InProcessCluster {
     return this.#closing;
   }
 
+  async #addThreads(count: number, prepareSlot: (worker: number) => void): Promise<void> {
+    const { callEnvironment } = await import("@acme/worker/spawn");
+    const env = callEnvironment();
+    while (this.#threads.length < count) {
+      const gpus = this.#options.gpus?.[this.#threads.length]?.join(",");
+      const thread = new SharedThread(gpus ? { ...env, CUDA_VISIBLE_DEVICES: gpus } : env);
+      this.#threads.push(thread);
+      thread.runInFirstSlot(() => prepareSlot(this.#threads.length - 1));
+    }
+  }
+
+  async #startScheduler(): Promise<SchedulerServer> {
+    this.#witness = new SignalWitness((name) => {
+      for (const worker of this.#workers) worker.signalled(name);
+    });
+    const { startConfiguredScheduler } = await import("@acme/scheduler");
+    const getSecurity = () => {
+      this.#security ??= makeLocalCertificates();
+      return this.#security;
+    };
+    const options = {
+      listen: ["tls://127.0.0.1:0", anyInprocName],
+      httpAddress: "127.0.0.1:0",
+      logLevel: "warn",
+      // A program that blocks its thread silences the workers too, but they cannot be lost.
+      core: { workerTtlMs: null },
+    } as const;
+    const scheduler = await startConfiguredScheduler(options, { getSecurity });
+    this.#directoryEntry = new DirectoryEntry(scheduler, getSecurity);
+    void scheduler.ended.then(() => this.close());
+    return scheduler;
+  }
+
+  async #startWorker(sharedThread: SharedThread, number: number): Promise<void> {
+    const { defaultWorkFolder, startWorker } = await import("@acme/worker");
+    const gpus = this.#options.gpus?.[number];
+    const options = {
+      scheduler: this.schedulerAddress,
+      listen: anyInprocName,
+      name: `local-${number}`,
+      nthreads: this.#shape.threadsPerWorker,
+      memoryLimitBytes: this.#memoryLimitBytes,
+      localDirectory: defaultWorkFolder(),
+      resources: { ...(gpus && { GPU: gpus.length }), ...this.#options.resources },
+      gpus,
+      nanny: null,
+      logLevel: "warn",
+    } as const;
+    this.#workers.push(await startWorker(options, { sharedThread }));
+  }
+
   async #shutDown(reason: string): Promise<void> {
-    await this.#scheduler.close(reason);
+    await this.#scheduler?.close(reason);
     for (const worker of this.#workers) worker.leave(0, reason);
     await Promise.all(this.#workers.map((worker) => worker.ended));
-    this.#witness.close();
-    await this.#directoryEntry.remove();
+    for (const thread of this.#threads) thread.close();
+    this.#witness?.close();
+    await this.#directoryEntry?.remove();
   }
-}
-
-interface StartedScheduler {
-  readonly scheduler: SchedulerServer;
-  readonly getSecurity: () => Promise<Security>;
-}
-
-async function startSchedulerHere(): Promise<StartedScheduler> {
-  const { startConfiguredScheduler } = await import("@acme/scheduler");
-  let security: Promise<Security> | undefined;
-  const getSecurity = () => {
-    security ??= makeLocalCertificates();
-    return security;
-  };
-  const options = {
-    listen: ["tls://127.0.0.1:0", anyInprocName],
-    httpAddress: "127.0.0.1:0",
-    logLevel: "warn",
-    // A program that blocks its thread silences the workers too, but they cannot be lost.
-    core: { workerTtlMs: null },
-  } as const;
-  return { scheduler: await startConfiguredScheduler(options, { getSecurity }), getSecurity };
 }

@@ -24,6 +24,7 @@ export { onAbort } from "./on-abort.js";
 export { type DescendantMemory, ProcessTree } from "./process-tree.js";
 export { processExists, processStat, signalGroup } from "./processes.js";
 export { sharedQuery, withSharedQueries } from "./shared-queries.js";
+export { SharedThread } from "./shared-thread.js";
 export { standardError } from "./standard-error.js";
 export { terminalLines } from "./terminal-lines.js";
 export { systemTimeZone, timeZoneName } from "./time-zone.js";

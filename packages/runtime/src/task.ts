@@ -56,11 +56,6 @@ export interface RunningTask {
    * @returns a function to call when the process has exited, for any reason
    */
   beforeExecutorEnds?(end: (mayStay: boolean) => unknown, ms: number): () => void;
-  /**
-   * Stops the registered processes of all the worker's executors and waits for them. No other task may be
-   * using them, unless `mayStay` leaves the decision to each process.
-   */
-  endKeptProcesses?(mayStay: boolean): Promise<void>;
   /** Makes the worker start no further task, and exit when its running tasks have ended. */
   retireWorker?(): void;
   /** Frees the slot for other tasks while this task continues, for example to wait for them. */
@@ -121,8 +116,8 @@ export class SlotContext implements SharedThreadSlot {
     slots.run(this, () => calls.run(undefined, action));
   }
 
-  /** Must be called once. */
   end(): void {
+    if (this.ended.aborted) return;
     this.run(() => this.#controller.abort());
     // A task that has not stopped must still be able to see that it is cancelled.
     if (this.getTask() !== undefined) return;

@@ -1,7 +1,6 @@
 // The public API of this package. Nannies need little of it, and have their own entry point,
 // `@acme/worker/nanny`.
 
-export { callEnvironment } from "./nanny/child.js";
 export { defaultWorkFolder, WorkFolderError } from "./shell/machine.js";
 export { RegistrationError, SchedulerLostError } from "./shell/scheduler-link.js";
 export type { WorkerServerOptions } from "./shell/worker-options.js";

@@ -68,8 +68,8 @@ export const programVariablesText = (): string =>
  * @throws the errors that move the task to a new executor, or to a child process
  */
 export function enterProgram(program: SentProgram): void {
-  if (stateHolder()[stateKey]?.id === program.id || runningTask()?.replaceExecutor === undefined)
-    return;
+  const isInExecutor = (sharedThreadSlot() ?? runningTask()?.replaceExecutor) !== undefined;
+  if (!isInExecutor || stateHolder()[stateKey]?.id === program.id) return;
   const recorder = nodeRecorder();
   if (recorder === undefined) enter(program);
   else recorder.unrecorded(() => enter(program));

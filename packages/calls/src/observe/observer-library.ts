@@ -83,16 +83,19 @@ function findLibrary(): ObserverLibrary | string {
   if (process.platform !== "linux") return "that needs Linux";
   // TMPDIR comes late, because it may be on a shared file system, and scripts empty it.
   const tempFolders = new Set(["/tmp", "/dev/shm", tmpdir()]);
-  const name = libraryName();
+  const stem = libraryStem();
+  const name = `${stem}-${libcIdentity()}.so`;
   let reason = "there is no temporary folder for the library";
   for (const location of tempFolders) {
     const folder = ensurePrivateFolder(location);
     if (folder === undefined) continue;
     const library = { path: join(folder, name), folder };
-    const failure = existsSync(library.path) ? undefined : installLibrary(library.path, name);
     removeAbandonedRecords(folder);
-    // The next place may work if this one is full, or mounted `noexec`.
+    if (existsSync(library.path)) return library;
+    const failure = installLibrary(library.path, stem);
     if (failure === undefined && orElse(() => libraryLoads(library), false)) return library;
+    // The next place may work if this one is full, or mounted `noexec`. Only a library that loads may stay.
+    cleanUpSync(library.path);
     reason = failure ?? "the library does not load";
   }
   return reason;
@@ -104,14 +107,26 @@ const sourceFile = (name: string): string =>
 const run = (program: string, args: readonly string[], env = process.env) =>
   spawnSync(program, args, { env, encoding: "utf8", timeout: observerLimits.commandMs });
 
-function libraryName(): string {
+function libraryStem(): string {
   const sources = namesInSync(sourceFile("."))
     .filter((name) => /\.(?:c|h|ld)$/.test(name))
     .sort()
     .map((name) => readFileSync(sourceFile(name), "utf8"));
   const digest = hash("sha256", JSON.stringify([sources, compilerOptions])).slice(0, 12);
+  return `observe-${digest}-${process.arch}`;
+}
+
+/** Tells apart the C libraries of containers that share a temporary folder, without starting a program. */
+function libcIdentity(): string {
+  const maps = orElse(() => readFileSync("/proc/self/maps", "utf8"), "");
+  const stats = tryLstat(/\/\S*\/(?:libc[.-]|ld-musl)\S*/.exec(maps)?.[0] ?? process.execPath);
+  return `${stats?.size}-${stats?.mtimeMs}`;
+}
+
+/** Names the C library by its version, so that all nodes with that version share one file in the cache. */
+function libcName(): string {
   const version = /^glibc ([\d.]+)/.exec(run("getconf", ["GNU_LIBC_VERSION"]).stdout ?? "")?.[1];
-  return `observe-${digest}-${process.arch}-${version ? `glibc${version}` : "libc"}.so`;
+  return version ? `glibc${version}` : "libc";
 }
 
 /** Whether the folder is this user's alone. Whoever can write to it can run code in our programs. */
@@ -130,7 +145,8 @@ function ensurePrivateFolder(location: string): string | undefined {
 }
 
 /** Puts the library at `path`, from the cache, the compiler or the wheel. Returns why that failed, if it did. */
-function installLibrary(path: string, name: string): string | undefined {
+function installLibrary(path: string, stem: string): string | undefined {
+  const name = `${stem}-${libcName()}.so`;
   const cachePath = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "acme", name);
   if (existsNow(cachePath) && copyAtomically(cachePath, path)) return undefined;
   const failure = compile(path);

@@ -4,7 +4,7 @@
 import { perSlot, runningTask } from "@acme/runtime/task";
 import { pythonProcessLimits } from "../limits.js";
 import { type ProgramContext, programContext } from "../task-context.js";
-import { anyCode, callMemoryBytes, type PythonSpec, type SpareSpec } from "./python-spec.js";
+import { anyCode, callMemoryBytes, type PythonSpec } from "./python-spec.js";
 import { type ProcessCallback, SlotProcess, type ThreadProcesses } from "./slot-process.js";
 
 interface SlotProcesses extends ThreadProcesses {
@@ -24,7 +24,7 @@ const codeOf = ({ reuse, served }: PythonSpec): string =>
   JSON.stringify([reuse, served.texts, "text" in served && served.text]);
 
 /** Keeps a spare that was started for the same code. */
-export function startSpare({ like, gracePeriodMs }: SpareSpec): void {
+export function startSpare(like: PythonSpec, gracePeriodMs: number | undefined): void {
   const thread = slotProcesses();
   if (thread.spare?.isSpareFor(like)) return;
   void thread.spare?.close();
@@ -71,7 +71,11 @@ async function findProcess(requested: PythonSpec, context: ProgramContext): Prom
   const isOutside = runningTask() === undefined && requested.reuse !== anyCode;
   const spec = isUnrepeatable || isOutside ? { ...requested, reuse: undefined } : requested;
   const kept = await takeOver(spec, context, startMs);
-  if (kept !== undefined) return kept;
+  if (kept !== undefined) {
+    // Its imports would compete with this map. It is started again afterwards.
+    if (thread.spare?.isImporting) void thread.spare.close();
+    return kept;
+  }
   const { reuse, reason } = thread.refusal ?? {};
   thread.refusal = undefined;
   if (reason !== undefined && reuse === requested.reuse)

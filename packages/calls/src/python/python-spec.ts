@@ -1,7 +1,6 @@
 // Describes a map's Python function to a worker, and each of its calls to the Python process.
 import { KeywordArguments, type ServedFunction } from "@acme/python";
 import { runningTask } from "@acme/runtime/task";
-import type { CallShare } from "../call-variables.js";
 import type { ProgramContext } from "../task-context.js";
 
 /** The description of a Python function that is sent to acme workers. */
@@ -30,13 +29,6 @@ export interface PythonSpec {
 }
 
 export const anyCode = "any code";
-
-/** Describes a spare process by the map that has just ended, since the next map is likely to be similar. */
-export interface SpareSpec {
-  readonly like: PythonSpec;
-  readonly share: CallShare | undefined;
-  readonly gracePeriodMs: number | undefined;
-}
 
 /** Builds the request that the Python process receives for one call. */
 export function buildCallRequest(

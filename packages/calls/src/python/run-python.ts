@@ -1,12 +1,9 @@
-// The task functions with which a map runs Python on a worker. `callPython` makes one call. The others import the
-// function beforehand, end the map's processes, or start a spare process for the next map. They are sent by
-// reference: workers import this module.
-import { runningTask } from "@acme/runtime/task";
+// The task functions with which a map runs Python on a worker. `callPython` makes one call, and `startPython` imports
+// the function beforehand. They are sent by reference: workers import this module.
 import { exportsOf } from "@acme/serialize";
-import { setCallVariables } from "../call-variables.js";
-import { startSpare, withProcess } from "./process-pool.js";
+import { withProcess } from "./process-pool.js";
 import type { PythonReport, PythonResult } from "./python-result.js";
-import type { PythonSpec, SpareSpec } from "./python-spec.js";
+import type { PythonSpec } from "./python-spec.js";
 import type { SlotProcess } from "./slot-process.js";
 
 /**
@@ -32,19 +29,4 @@ export function callPython(spec: PythonSpec, ...inputs: unknown[]): Promise<Pyth
   return withProcess(spec, call, references?.["(carried)"]?.latest.round);
 }
 
-/** Ends the Python processes of this worker after a map. With `mayStay`, those remain that can serve the next. */
-export async function endPythonMap(mayStay: boolean): Promise<void> {
-  await runningTask()?.endKeptProcesses?.(mayStay);
-}
-
-/** Starts a spare, for a next map that needs a new process. */
-export function startSparePython(spare: SpareSpec): void {
-  const resetVariables = spare.share && setCallVariables(spare.share);
-  try {
-    startSpare(spare);
-  } finally {
-    resetVariables?.();
-  }
-}
-
-exportsOf(import.meta.url, { callPython, endPythonMap, startPython, startSparePython });
+exportsOf(import.meta.url, { callPython, startPython });

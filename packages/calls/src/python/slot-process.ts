@@ -5,7 +5,7 @@
 import { existsSync } from "node:fs";
 import { CallProcess, type HeldArrays } from "@acme/python";
 import { onAbort, standardError } from "@acme/runtime";
-import { runningTask, slotEnv } from "@acme/runtime/task";
+import { runningTask, sharedThreadSlot, slotEnv } from "@acme/runtime/task";
 import { callVariablesText } from "../call-variables.js";
 import { programLimits } from "../command/command-errors.js";
 import { GroupGuard, ProcessGroup } from "../command/process-group.js";
@@ -43,9 +43,10 @@ export class SlotProcess {
   /** The context of the current or latest call, whose log receives the process's output. */
   #context: ProgramContext;
   /** Tells the executor that it need not wait for this process any more. */
-  readonly #releaseExecutor: (() => void) | undefined;
+  #releaseExecutor: (() => void) | undefined;
   /** Set while this process is a spare. Resolves to whether its imports succeeded. */
   #preparing: Promise<boolean> | undefined;
+  #isImporting = false;
   #isReused = false;
   #isLoaded = false;
   #ended: Promise<void> | undefined;
@@ -60,7 +61,7 @@ export class SlotProcess {
     this.#startMs = startMs;
     this.#context = context;
     this.#graceMs = context.gracePeriodMs ?? programLimits.gracePeriodMs;
-    const isInUserProcess = runningTask() === undefined;
+    const isInUserProcess = (runningTask() ?? sharedThreadSlot()) === undefined;
     const folder = existsSync(spec.cwd) ? spec.cwd : process.cwd();
     const env = {
       ...slotEnv(),
@@ -82,6 +83,11 @@ export class SlotProcess {
     const { pid } = this.#python;
     this.#calls = new ProcessCalls(spec, this.#python, this.#observation);
     this.#group = pid === undefined ? undefined : new ProcessGroup(pid, this.#guard, this.#graceMs);
+    this.#holdExecutor();
+  }
+
+  /** Makes the executor wait for this process before it ends. Does nothing outside a task. */
+  #holdExecutor(): void {
     // Allow two grace periods: one for the process, and one for any children that outlive it.
     this.#releaseExecutor = runningTask()?.beforeExecutorEnds?.(
       (mayStay) => (mayStay ? this.#endMap() : this.close()),
@@ -95,10 +101,27 @@ export class SlotProcess {
 
   /** Makes this process a spare, which imports the installed packages ahead of its map. */
   prepare(): void {
-    this.#preparing = this.#python.prepare(this.#spec.served, packagesOf(this.#spec)).then(
+    const { served } = this.#spec;
+    const slot = sharedThreadSlot();
+    this.#releaseExecutor = slot && onAbort(slot.ended, () => void this.close());
+    // Only a pickled function names its packages.
+    if (!("pickled" in served)) {
+      this.#preparing = Promise.resolve(true);
+      return;
+    }
+    this.#isImporting = true;
+    const imported = this.#python.prepare(served, packagesOf(this.#spec)).finally(() => {
+      this.#isImporting = false;
+    });
+    this.#preparing = imported.then(
       () => true,
       () => false,
     );
+  }
+
+  /** Whether this is a spare that still needs CPU time. */
+  get isImporting(): boolean {
+    return this.#isImporting;
   }
 
   isSpareFor({ reuse }: PythonSpec): boolean {
@@ -113,16 +136,23 @@ export class SlotProcess {
       packagesOf(this.#spec).every((name) => packagesOf(spec).includes(name));
     const stopListening = onAbort(signal, () => this.#python.kill());
     const isReady = isCompatible && this.#ended === undefined && (await this.#preparing);
-    const canServe = isReady && (await this.#python.suits(spec.served).catch(() => false));
+    const canServe = isReady && (await this.#suits(spec));
     stopListening?.();
     if (!canServe || signal.aborted) {
       void this.close();
       return false;
     }
     this.#preparing = undefined;
+    this.#releaseExecutor?.();
+    this.#holdExecutor();
     this.#calls.spec = spec;
     this.#startMs = startMs;
     return true;
+  }
+
+  async #suits({ served }: PythonSpec): Promise<boolean> {
+    if (!("pickled" in this.#spec.served)) return !this.#python.hasEnded;
+    return "pickled" in served && (await this.#python.suits(served).catch(() => false));
   }
 
   /** Whether a new process for this map would be started in the same way. */

@@ -5,7 +5,7 @@
 // that tasks leave running for later tasks.
 
 import { assert, keySplit, type WireKey, wireKey } from "@acme/protocol";
-import type { Logger } from "@acme/runtime";
+import type { Logger, SharedThread } from "@acme/runtime";
 import type {
   ExecutionId,
   FailedOutcome,
@@ -47,13 +47,6 @@ export type ExecEvent = Extract<
   { type: "executed" | "claimed" | "seceded" | "logged" | "executor-ready" | "executor-lost" }
 >;
 
-/** What the slots of a worker have in common if they run in its own thread. */
-export interface SharedThread {
-  /** The environment of the processes that tasks start. */
-  readonly env: NodeJS.ProcessEnv;
-  readonly pids: Set<number>;
-}
-
 /** The settings and callbacks shared by all slots and executors of a worker. */
 export interface ExecContext {
   readonly limits: ExecLimits;
@@ -67,8 +60,6 @@ export interface ExecContext {
   signal(): JobSignal | null;
   /** Reports that an executor needs up to `ms` to clean up. */
   cleansUp(ms: number): void;
-  /** Stops the processes that executors keep between tasks, and resolves when they have exited. */
-  endKeptProcesses(mayStay: boolean): Promise<unknown>;
   retireWorker(): void;
   emit(event: ExecEvent): void;
   /** Emits an execution's outcome, and holds its value until the store takes it. */
@@ -362,12 +353,6 @@ export abstract class Executor {
         return;
       case "asks-retire":
         this.context.retireWorker();
-        return;
-      case "asks-end-processes":
-        void this.context.endKeptProcesses(report.mayStay).then(() => {
-          this.#writer.add({ type: "processes-ended" });
-          this.flush();
-        });
         return;
       case "processes-settled":
         for (const resolve of this.#processExitWaiters.splice(0)) resolve();

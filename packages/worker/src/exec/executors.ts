@@ -14,7 +14,7 @@ import {
   type TaskKey,
   type WireKey,
 } from "@acme/protocol";
-import { type Logger, machineMemoryBytes } from "@acme/runtime";
+import { type Logger, machineMemoryBytes, type SharedThread } from "@acme/runtime";
 import type { ExecutionId, FailedOutcome, Outcome, SlotNumber } from "../core/events.js";
 import { ExecutionMap } from "../core/execution-map.js";
 import type { ExecInstruction, ExecuteInstruction } from "../core/outbox.js";
@@ -27,7 +27,7 @@ import {
   type RegisteredTemplate,
   TaskRefusedError,
 } from "./execution.js";
-import type { ExecContext, ExecEvent, SharedThread } from "./executor.js";
+import type { ExecContext, ExecEvent } from "./executor.js";
 import { type ClusterContact, type JobSignal, shareFrame } from "./messages.js";
 import { Sampler } from "./profile/sampler.js";
 import type { CallTree, SampleQuery } from "./profile/samples.js";
@@ -129,6 +129,12 @@ export class Executors {
   calls(): Map<WireKey, number> {
     const executors = this.#slots.flatMap((slot) => slot.executors);
     return new Map(executors.flatMap((executor) => [...executor.calls()]));
+  }
+
+  /** Stops the processes that executors keep between tasks, and waits for them. With `mayStay`, each one decides. */
+  async endKeptProcesses(mayStay: boolean): Promise<void> {
+    const executors = this.#slots.flatMap((slot) => slot.executors);
+    await Promise.all(executors.map((executor) => executor.endKeptProcesses(mayStay)));
   }
 
   /** Asks all executors to collect garbage at their next opportunity. */
@@ -264,10 +270,6 @@ export class Executors {
       signal: options.signal ?? (() => null),
       cleansUp: options.onCleanUp ?? (() => {}),
       retireWorker: options.onRetire ?? (() => {}),
-      endKeptProcesses: (mayStay) =>
-        Promise.all(
-          this.#slots.flatMap((slot) => slot.executors.map((one) => one.endKeptProcesses(mayStay))),
-        ),
       emit: onEvent,
       end: ({ instruction }, outcome, value) => this.#end(instruction, outcome, value),
       fail: ({ instruction }, type, error) => this.#fail(instruction, type, error),

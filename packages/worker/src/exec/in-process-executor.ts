@@ -3,11 +3,10 @@
 // processes, and ignores whatever they report afterwards.
 import { AsyncResource } from "node:async_hooks";
 import { type WireKey, wireKey } from "@acme/protocol";
-import { SlotContext } from "@acme/runtime/task";
-import { type ExecContext, Executor, type SharedThread } from "./executor.js";
+import type { SlotContext } from "@acme/runtime/task";
+import { type ExecContext, Executor } from "./executor.js";
 import { TaskRunner } from "./inside/task-runner.js";
 import { type Batch, BatchWriter, passFrame, type Report } from "./messages.js";
-import type { SlotEnvironment } from "./start.js";
 
 export class InProcessExecutor extends Executor {
   readonly kind = "thread";
@@ -19,11 +18,11 @@ export class InProcessExecutor extends Executor {
   /** The index of the map call that the running task has begun last, or -1. */
   #callIndex = -1;
 
-  constructor(context: ExecContext, shared: SharedThread, environment: SlotEnvironment) {
+  constructor(context: ExecContext, slot: SlotContext) {
     super(context, passFrame, null);
     const { limits, slotBytes, workerAddress } = context;
     this.#writer = new BatchWriter(passFrame, limits.sharedFrameBytes);
-    this.#slot = new SlotContext({ ...shared.env, ...environment }, shared.pids);
+    this.#slot = slot;
     this.#runner = new TaskRunner({
       slot: this.#slot,
       slotBytes,

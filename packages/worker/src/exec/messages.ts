@@ -101,8 +101,6 @@ export type Command =
   | { type: "rejoin" }
   /** Tells the executor to stop the processes that it keeps between tasks. */
   | { type: "end-processes"; mayStay: boolean }
-  /** The answer to `asks-end-processes`. */
-  | { type: "processes-ended" }
   /** The answer to `asks-cluster`. */
   | { type: "cluster"; contact: ClusterContact }
   /** The answer to `asks-signal`, with the worker's latest signal. */
@@ -135,8 +133,6 @@ export type Report =
   /** A task wants to connect to the cluster that runs it. */
   | { type: "asks-cluster" }
   | { type: "asks-signal" }
-  /** A task wants all executors of the worker to end the processes that they keep. */
-  | { type: "asks-end-processes"; mayStay: boolean }
   /** The answer to `end-processes` with `mayStay`: those that do not stay have exited. */
   | { type: "processes-settled" }
   /** A task wants to be the last one that this worker starts. */

@@ -289,11 +289,12 @@ export class Slot implements ExecutorOwner {
 
   #startThread(): void {
     if (this.#isClosing) return;
-    const context = this.#context;
+    const shared = this.#context.sharedThread?.takeContext(this.number);
+    if (shared !== undefined) Object.assign(shared.env, this.#environment);
     this.#thread = this.#adopt(
-      context.sharedThread === undefined
-        ? new ThreadExecutor(context, `executor-${this.number}`, this.#environment)
-        : new InProcessExecutor(context, context.sharedThread, this.#environment),
+      shared === undefined
+        ? new ThreadExecutor(this.#context, `executor-${this.number}`, this.#environment)
+        : new InProcessExecutor(this.#context, shared),
     );
   }
 

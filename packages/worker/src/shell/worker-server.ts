@@ -15,9 +15,8 @@ import {
   TurnLoop,
 } from "@acme/comm";
 import { isAcmeError, workerAddress } from "@acme/protocol";
-import { deferred, type Logger, type LogRecord } from "@acme/runtime";
+import { deferred, type Logger, type LogRecord, type SharedThread } from "@acme/runtime";
 import * as core from "../core/index.js";
-import type { SharedThread } from "../exec/executor.js";
 import { Executors } from "../exec/executors.js";
 import type { JobSignal } from "../exec/messages.js";
 import { Translator } from "../exec/translator.js";
@@ -47,6 +46,8 @@ export interface WorkerServer {
   signalled(name: string): void;
   /** On standby no tasks are expected, so memory is not measured and heartbeats are rare. */
   setStandby(isOn: boolean): void;
+  /** Stops the processes that tasks have left for later ones, and waits for them. With `mayStay`, each one decides. */
+  endKeptProcesses(mayStay: boolean): Promise<void>;
 }
 
 export interface WorkerHooks {
@@ -61,10 +62,10 @@ export interface WorkerHooks {
   /** Receives the log records instead of standard error. */
   onLog?: ((record: LogRecord) => void) | undefined;
   /**
-   * If given, tasks run in this thread, and start their processes with this environment. The memory limit then
-   * applies to those processes, since this one belongs to the user's program.
+   * If given, tasks run in this thread. The memory limit then applies to the processes that they start, since this one
+   * belongs to the user's program.
    */
-  sharedThreadEnv?: NodeJS.ProcessEnv | undefined;
+  sharedThread?: SharedThread | undefined;
   /** Stops a worker that is still waiting for its scheduler, which makes `startWorker` reject. */
   signal?: AbortSignal | undefined;
 }
@@ -110,7 +111,6 @@ class RunningWorker implements WorkerServer {
   readonly #logger: Logger;
   readonly #recentLogLines = new RecentLogLines();
   readonly #pool: RpcPool;
-  readonly #sharedThread: SharedThread | undefined;
   /** A worker has one of these two, depending on whether the process is its own. */
   readonly #memory: ProcessMemory | undefined;
   readonly #callProcesses: CallProcesses | undefined;
@@ -142,8 +142,7 @@ class RunningWorker implements WorkerServer {
       makeLogger(options.name, options.logLevel, hooks.onLog),
     );
     this.#pool = new RpcPool({ security: options.security, allocate: this.#allocate });
-    const shared = hooks.sharedThreadEnv && { env: hooks.sharedThreadEnv, pids: new Set<number>() };
-    this.#sharedThread = shared;
+    const shared = hooks.sharedThread;
     this.#usage = new UsageMeter(shared?.pids);
     if (shared === undefined)
       this.#memory = new ProcessMemory(options.memoryLimitBytes, options.nthreads);
@@ -169,6 +168,10 @@ class RunningWorker implements WorkerServer {
     clearInterval(this.#memoryProbe);
     if (!isOn && !this.#isShuttingDown)
       this.#memoryProbe = setInterval(() => this.#measureMemory(), shellLimits.memoryProbeMs);
+  }
+
+  endKeptProcesses(mayStay: boolean): Promise<void> {
+    return this.#executors.endKeptProcesses(mayStay);
   }
 
   async start(): Promise<void> {
@@ -271,7 +274,7 @@ class RunningWorker implements WorkerServer {
     });
     this.#executors = new Executors({
       nthreads,
-      sharedThread: this.#sharedThread,
+      sharedThread: this.#hooks.sharedThread,
       inputs: (key) => this.#store.get(key),
       onEvent: (event) => {
         if (!this.#isReady && event.type === "executor-ready") {

@@ -1,10 +1,9 @@
 // The cluster in this process that a local map of a Python function or a program starts for itself. It can start
-// while the map's function is checked, and in `acme serve` it stays for the next Python map with the same worker
+// while the map's folder is opened, and in `acme serve` it stays for the next Python map with the same worker
 // options.
-import { randomUUID } from "node:crypto";
-import { endPythonMap, type SpareSpec, startSparePython } from "@acme/calls";
+import { setTimeout as sleep } from "node:timers/promises";
+import { anyCode, type SpareSpec, startSparePython } from "@acme/calls";
 import { InProcessCluster } from "@acme/cluster";
-import { internalKey } from "@acme/protocol";
 import { statCached } from "@acme/runtime/files";
 import { Client } from "../../client.js";
 import { localOptions } from "../../cluster-provider.js";
@@ -39,30 +38,37 @@ export class LocalWorkers {
     this.#key = key;
   }
 
-  /** Reuses the kept workers if their options match, or starts a new cluster. Starts at most one worker per call. */
+  /**
+   * Reuses the kept workers if their options match, or starts a new cluster. Starts at most one worker per call.
+   *
+   * @param spare - the Python process that each new worker starts at once
+   */
   static async acquire(
     clusterRequest: ProvideOptions,
+    spare: SpareSpec | undefined,
     signal: AbortSignal | undefined,
   ): Promise<LocalWorkers> {
     const options = localOptions(clusterRequest);
-    const { calls = Number.POSITIVE_INFINITY } =
-      clusterRequest.singleClusterRequest ?? clusterRequest;
+    const { calls = Number.POSITIVE_INFINITY, firstCalls = calls } = clusterRequest;
     // Include the folder's identity, since a folder that was deleted and recreated is a different working
     // directory.
     const { ino, birthtimeMs } = statCached(".") ?? {};
     const key = JSON.stringify([options, process.cwd(), ino, birthtimeMs]);
+    const prepareSlot = (worker: number) => {
+      if (spare !== undefined && worker < firstCalls) startSparePython(spare);
+    };
     const keptWorkers = idleWorkers;
     idleWorkers = undefined;
     if (keptWorkers !== undefined && keptWorkers.#key === key && keptWorkers.client.isOpen) {
       keptWorkers.#clearTimers();
       keptWorkers.cluster.setStandby(false);
-      await keptWorkers.cluster.grow(calls);
+      await keptWorkers.cluster.grow(calls, prepareSlot);
       return keptWorkers;
     }
     await keptWorkers?.close();
-    const cluster = await InProcessCluster.start(options);
+    const cluster = new InProcessCluster(options);
     try {
-      await cluster.grow(calls);
+      await cluster.grow(calls, prepareSlot);
       const client = await Client.connect(cluster, { signal, closesCluster: true });
       return new LocalWorkers(client, cluster, key);
     } catch (error) {
@@ -76,18 +82,18 @@ export class LocalWorkers {
    * `keepWorkersWarm` was called, and closes them otherwise.
    *
    * @param spare - the Python process that each worker should start for a next map with other code; undefined
-   *   if this map ran no call, or if its processes serve any code
+   *   if this map ran no call
    */
   async release(spare?: SpareSpec): Promise<void> {
     const mayStay = spare?.like.reuse !== undefined;
-    const isReusable =
-      shouldKeepWarm && (spare === undefined || (await this.#onEachWorker(endPythonMap, mayStay)));
+    const needsSpare = spare !== undefined && spare.like.reuse !== anyCode;
+    const isReusable = shouldKeepWarm && (!needsSpare || (await this.#endProcesses(mayStay)));
     if (!isReusable || idleWorkers !== undefined) return this.close();
     idleWorkers = this;
     this.cluster.setStandby(true);
     this.#timers = [setTimeout(() => void this.close(), dispatchLimits.warmMs)];
-    if (spare === undefined) return;
-    const startSpares = () => void this.#onEachWorker(startSparePython, spare);
+    if (!needsSpare) return;
+    const startSpares = () => this.cluster.runInWorkers(() => startSparePython(spare));
     if (mayStay) this.#timers.push(setTimeout(startSpares, dispatchLimits.spareDelayMs));
     else startSpares();
   }
@@ -102,19 +108,9 @@ export class LocalWorkers {
     for (const timer of this.#timers.splice(0)) clearTimeout(timer);
   }
 
-  /** @returns false if a worker has not answered in time */
-  async #onEachWorker<T>(task: (argument: T) => unknown, argument: T): Promise<boolean> {
-    try {
-      const { workers } = await this.client.schedulerInfo();
-      const tasks = Object.keys(workers).map(async (address) => {
-        const key = internalKey(`renew-${randomUUID()}`);
-        const future = this.client.submit(task, [argument] as never, { workers: [address], key });
-        await future.result({ timeoutMs: dispatchLimits.renewMs }).finally(() => future.release());
-      });
-      await Promise.all(tasks);
-      return true;
-    } catch {
-      return false;
-    }
+  /** @returns false if they have not ended in time */
+  #endProcesses(mayStay: boolean): Promise<boolean> {
+    const timeout = sleep(dispatchLimits.renewMs, false, { ref: false });
+    return Promise.race([this.cluster.endKeptProcesses(mayStay).then(() => true), timeout]);
   }
 }

@@ -2,7 +2,7 @@
 // calling task, or a client of a new cluster. The entry point is `withClient`. `prestartWorkers` may start local
 // workers ahead of it, to save time.
 import { existsSync } from "node:fs";
-import { anyCode } from "@acme/calls";
+import type { SpareSpec } from "@acme/calls";
 import { givenFolder, runPaths } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import { Client } from "../../client.js";
@@ -20,6 +20,7 @@ import type { ProvideOptions } from "../../provide-options.js";
 import { getPickled, getPythonInfo } from "../../python/python-function.js";
 import { existingOrigins } from "../options/cluster-origins.js";
 import type { ComputeMapOptions, MapDefinition } from "../options/compute-options.js";
+import { programState, sentProgram } from "../options/program-state.js";
 import { idleAllocationWarning } from "../report/idle-allocation.js";
 import { jobGroups } from "./job-groups.js";
 import { keepJobs, reuseIdleJobs } from "./kept-jobs.js";
@@ -63,7 +64,7 @@ function runsInProcess({ fn, options }: MapDefinition): boolean {
 }
 
 /**
- * Starts the local workers of a Python map while its function is checked and its folder is opened. Skips
+ * Starts the local workers of a Python map and their Python processes while its folder is opened. Skips
  * existing runs, which may have no calls left. Errors are ignored here, and recur when the map requests a
  * cluster.
  */
@@ -80,7 +81,7 @@ export async function prestartWorkers(
     if (hasRun || resume?.plan || inputs.count === 0) return undefined;
     const [{ clusterRequest }] = jobGroups(definition);
     return local || !(await chooseProvider(clusterRequest))
-      ? await LocalWorkers.acquire(clusterRequest, signal)
+      ? await acquireWorkers(definition, clusterRequest, signal)
       : undefined;
   } catch {
     return undefined;
@@ -128,13 +129,28 @@ export async function withClient<T>(
   }
 }
 
-/** Describes the Python process to start in advance for the next map. Undefined if this map's can run any code. */
-function spareSpecFor(definition: MapDefinition) {
+/** Gets at most one worker for each call that may run at once. */
+function acquireWorkers(
+  definition: MapDefinition,
+  clusterRequest: ProvideOptions,
+  signal: AbortSignal | undefined,
+): Promise<LocalWorkers> {
+  const request = clusterRequest.singleClusterRequest ?? clusterRequest;
+  const { parallelism = Number.POSITIVE_INFINITY } = definition.options;
+  const calls = Math.min(request.calls ?? parallelism, parallelism);
+  return LocalWorkers.acquire({ ...request, calls }, spareSpecFor(definition), signal);
+}
+
+/** Describes the Python process to start in advance for this map, or for a similar one. */
+function spareSpecFor(definition: MapDefinition): SpareSpec | undefined {
   const { python, gracePeriodMs } = definition.options;
-  const like = buildPythonSpec(definition, python as string, []);
-  return like.reuse === anyCode
-    ? undefined
-    : { like, share: callResourcesFor(definition), gracePeriodMs };
+  if (!getPythonInfo(definition.fn) || typeof python !== "string") return undefined;
+  return {
+    like: buildPythonSpec(definition, python, []),
+    program: sentProgram(definition.program ?? programState()),
+    share: callResourcesFor(definition),
+    gracePeriodMs,
+  };
 }
 
 function describeClient({ client }: MapClientOptions): string {
@@ -157,7 +173,7 @@ export async function startOwnedClient(options: MapClientOptions): Promise<Owned
   const isInProcess =
     provider === undefined && definition !== undefined && runsInProcess(definition);
   const workers =
-    started ?? (isInProcess ? await LocalWorkers.acquire(clusterRequest, signal) : undefined);
+    started ?? (isInProcess ? await acquireWorkers(definition, clusterRequest, signal) : undefined);
   const { cluster, title }: ProvidedCluster = provider
     ? await startWith(provider, { ...clusterRequest, signal })
     : {

@@ -135,7 +135,6 @@ export class MapComputation {
 
   /** @throws the errors of `ParallelMap.compute` */
   async run(stop: AbortSignal): Promise<void> {
-    if (!this.#growth) this.#prestarted = prestartWorkers(this.definition, stop);
     try {
       await this.#compute(stop);
     } finally {
@@ -145,6 +144,7 @@ export class MapComputation {
 
   async #compute(stop: AbortSignal): Promise<void> {
     const pythonError = await this.#choosePython();
+    if (!this.#growth && !pythonError) this.#prestarted = prestartWorkers(this.definition, stop);
     const { fn, inputs, options, isHere } = this.definition;
     const logfile = isHere ? false : options.logfile;
     await checkLogfile(logfile);

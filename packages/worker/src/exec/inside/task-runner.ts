@@ -114,7 +114,6 @@ export class TaskRunner {
   #openResourceCount = 0;
   /** Processes that outlive the tasks which started them. */
   readonly #keptProcesses = new Set<KeptProcess>();
-  readonly #processExitWaiters: (() => void)[] = [];
   #clockOffsetMs = 0;
   #notifiedAtMs = 0;
 
@@ -190,9 +189,6 @@ export class TaskRunner {
         return;
       case "end-processes":
         void this.#endProcesses(command.mayStay);
-        return;
-      case "processes-ended":
-        this.#processExitWaiters.shift()?.();
         return;
       case "rejoin":
         this.#isSeceded = false;
@@ -385,11 +381,6 @@ export class TaskRunner {
       interruption: () => this.#interruption(execution),
       cleansUp: (ms) => this.#port.sendReports({ type: "cleans-up", executionId, ms }),
       beforeExecutorEnds: (end, ms) => this.#keepProcess({ end, ms }),
-      endKeptProcesses: (mayStay) =>
-        new Promise((resolve) => {
-          this.#processExitWaiters.push(resolve);
-          this.#port.sendReports({ type: "asks-end-processes", mayStay });
-        }),
       retireWorker: () => this.#port.sendReports({ type: "asks-retire" }),
       beginCall: (index) => this.#port.beginCall?.(cell, index),
       logEvent: (topic, frames) => {
