@@ -1,6 +1,7 @@
 // `encodeFile` encodes a tree of groups, links and datasets as the bytes of an HDF5 file, which publish-file.ts
 // writes to disk. `FileDraft` encodes groups before the whole tree is known. `Stencil` quickly produces many files
 // that differ only in their numbers.
+import { joinBlocks } from "./block-copies.js";
 import { ByteWriter, UNDEFINED } from "./bytes.js";
 import { encodeDenseLinks } from "./dense-links.js";
 import { DimensionScales } from "./dimension-scales.js";
@@ -226,7 +227,7 @@ export class Stencil {
     const locations = this.#locations;
     if (numbers.length !== locations.length)
       throw sizeMismatchError(numbers.length, locations.length, "arrays");
-    const file = Buffer.from(this.#pattern);
+    const file = joinBlocks([this.#pattern]);
     let largeArrays: FileBody | undefined;
     for (let i = 0; i < locations.length; i++) {
       const array = numbers[i] as TypedArray;

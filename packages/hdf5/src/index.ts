@@ -28,6 +28,7 @@
  * }));
  * console.log(bytes, crc32);
  */
+export { joinBlocks } from "./block-copies.js";
 export { type ConvertOptions, convert } from "./convert.js";
 export {
   type Dtype,

@@ -75,3 +75,6 @@ export const INSPECTED_LINKS_MAX = 10_000_000;
 
 /** The size of the first read when inspecting a file. It covers a result's headers, and its array if that is small. */
 export const INSPECT_READ_BYTES = 16_384;
+
+/** The size of the buffers from which `joinBlocks` cuts short copies. */
+export const COPY_POOL_BYTES = 2 ** 18;

@@ -87,19 +87,27 @@ export class AttemptLines {
       state === "failed"
         ? []
         : (process?.takeCommon(session) ?? (activity ? session.newCommonEntries(activity) : []));
-    const lists = used.length + outputs.length === 0 ? {} : session.toLists(used, outputs.length);
+    const lists =
+      used.length + outputs.length === 0 ? noLists : session.toLists(used, outputs.length);
     if (lists === undefined) gaps.push("a call used too many files");
     const hasProgram = session.rules.command !== undefined || !!activity?.executed.size;
+    const { entriesPerCall } = session.rules;
+    const kept = process?.takePersistent(session);
     this.addLine(state, {
-      ...(hasProgram && ownEntries.some(([kind]) => kind === "path") && { ranPrograms: true }),
-      ...(lists ?? { used: used.slice(0, session.rules.entriesPerCall) }),
-      ...process?.takePersistent(session),
-      outputs: lists === undefined ? outputs.slice(0, session.rules.entriesPerCall) : outputs,
-      uses: process?.takeUses(session) ?? [],
-      versions: state === "succeeded" ? (process?.versions.splice(0) ?? []) : [],
-      readBack: state === "succeeded" ? (attempt.disturbance?.readBack ?? []) : [],
-      damaged: attempt.disturbance?.damaged ?? [],
-      ...{ common, gaps, stale: stale.map(({ path }) => path) },
+      ranPrograms: (hasProgram && ownEntries.some(([kind]) => kind === "path")) || undefined,
+      used: lists === undefined ? used.slice(0, entriesPerCall) : lists.used,
+      shared: lists?.shared,
+      defines: lists?.defines,
+      process: kept?.process,
+      persistent: kept?.persistent,
+      outputs: lists === undefined ? outputs.slice(0, entriesPerCall) : outputs,
+      uses: process?.takeUses(session),
+      versions: state === "succeeded" ? process?.versions.splice(0) : undefined,
+      readBack: state === "succeeded" ? attempt.disturbance?.readBack : undefined,
+      damaged: attempt.disturbance?.damaged,
+      common,
+      gaps,
+      stale: stale.map(({ path }) => path),
     });
   }
 
@@ -158,22 +166,23 @@ export class AttemptLines {
   }
 
   /** Buffers a line with these fields. Empty lists are omitted, and so is a line without any other field. */
-  addLine(state: AttemptLine["state"], fields: Partial<AttemptLine>): void {
-    const entries = Object.entries(fields).filter(
-      ([, value]) => !Array.isArray(value) || value.length > 0,
-    );
-    if (entries.length === 0) return;
+  addLine(state: AttemptLine["state"], fields: LineFields): void {
     const { revision, cwd } = this.#session.rules;
-    this.#session.record({
-      state,
-      i: this.#call.id,
-      revision,
-      cwd,
-      t: Date.now(),
-      ...Object.fromEntries(entries),
-    });
+    const line = { state, i: this.#call.id, revision, cwd, t: Date.now() };
+    let isEmpty = true;
+    for (const name in fields) {
+      const value = fields[name as keyof LineFields];
+      if (value === undefined || (Array.isArray(value) && value.length === 0)) continue;
+      (line as Record<string, unknown>)[name] = value;
+      isEmpty = false;
+    }
+    if (!isEmpty) this.#session.record(line);
   }
 }
+
+type LineFields = { readonly [Name in keyof AttemptLine]?: AttemptLine[Name] | undefined };
+
+const noLists: Pick<AttemptLine, "used" | "shared" | "defines"> = {};
 
 interface Lists {
   readonly used: Dependency[];

@@ -33,9 +33,9 @@ export class QueuedCall {
   #storedResult: { readonly value: unknown } | undefined;
   #isPrepared = false;
 
-  constructor([index, ...callArgs]: CallRow, rules: QueueRules) {
-    this.context = rules.createContext(index);
-    this.callArgs = callArgs;
+  constructor(row: CallRow, rules: QueueRules) {
+    this.context = rules.createContext(row[0]);
+    this.callArgs = row.slice(1);
     this.#rules = rules;
   }
 
@@ -70,7 +70,7 @@ export class QueuedCall {
   #namingArgs(): readonly unknown[] {
     const { isLabelled, arguments: sources } = this.#rules.layout;
     if (!isLabelled) return this.callArgs;
-    return sources.flatMap((source) => (source.from === "own" ? [this.callArgs[source.at]] : []));
+    return sources.filter(({ from }) => from === "own").map(({ at }) => this.callArgs[at]);
   }
 }
 

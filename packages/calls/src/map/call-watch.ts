@@ -61,7 +61,7 @@ export class TaskWatch {
     callArgs: readonly unknown[],
   ): CallWatch {
     const { shared, command, declared, cwd } = this.#session.rules;
-    const context = { ...call, folder: cwd };
+    const context = { inputs: call.inputs, facts: call.facts, folder: cwd };
     const paths = new Set(shared);
     const line = command && commandLine(command, context);
     const { values = command ? [] : callArgs, folder = cwd } = line ?? {};
@@ -233,7 +233,8 @@ export class CallWatch implements CallFiles {
     const session = this.#session;
     const process = getOrInsert(pythonProcesses, python, () => new ProcessWatch(session.rules.cwd));
     process.project = files.records.project ?? process.project;
-    const records = { ...files.records, project: process.project };
+    const { text, unavailable, env, startMs } = files.records;
+    const records = { text, unavailable, env, startMs, project: process.project };
     if (files.isImport) process.beginMap(this.#call.sharedArgs);
     process.addUses(files.uses ?? []);
     if (files.version !== undefined) process.versions.splice(0, 1, `Python ${files.version}`);
@@ -251,14 +252,11 @@ export class CallWatch implements CallFiles {
       // Running out of memory starts the call again, in another process.
       const isRestarted = this.#attempt.process !== undefined;
       if (isRestarted) this.#lines.record(this.#attempt, "failed", undefined);
-      const { caches, wroteNothing } = files;
-      Object.assign(this.#attempt, {
-        activity,
-        process,
-        records,
-        caches,
-        wroteNothing: wroteNothing && !isRestarted,
-      });
+      this.#attempt.activity = activity;
+      this.#attempt.process = process;
+      this.#attempt.records = records;
+      this.#attempt.caches = files.caches;
+      this.#attempt.wroteNothing = files.wroteNothing && !isRestarted;
     }
   }
 

@@ -321,12 +321,19 @@ export class CallProcess {
     const { callCount, takenCount } = this.#progress;
     this.held = this.#holder.arraysOf(answer, isLast ? 0 : callCount - takenCount);
     if (isLast) this.#output.end();
-    const { writtenBytes, ...files } = details.files ?? {};
-    this.#hasLibrary = files.hasLibrary ?? this.#hasLibrary;
-    const wroteNothing = writtenBytes === this.#output.bytes;
-    this.files = { records: "", ...files, hasLibrary: this.#hasLibrary, wroteNothing };
+    this.files = this.#withDefaults(details.files);
     if (details.failed) throw toException(parseJson(answer.body));
     return this.#answers.valueOf(answer);
+  }
+
+  /** Adds the fields that Python omits, which keeps the answers of short calls small. */
+  #withDefaults(report: Answer["details"]["files"]): ProcessFiles {
+    if (report === undefined)
+      return { records: "", hasLibrary: this.#hasLibrary, wroteNothing: false };
+    const { writtenBytes, ...files } = report;
+    this.#hasLibrary = files.hasLibrary ?? this.#hasLibrary;
+    const wroteNothing = writtenBytes === this.#output.bytes;
+    return { records: "", ...files, hasLibrary: this.#hasLibrary, wroteNothing };
   }
 
   /** Waits for messages until the condition holds. @throws PythonCrashError */

@@ -15,7 +15,7 @@ import sys
 import types
 import typing
 from _thread import get_ident
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from _acme.importing.places import PATHS_MAX, Places
@@ -51,9 +51,9 @@ def unnoted(name: str) -> str:
     return _data.get(name.encode(), b"").decode(errors="replace")
 
 
-def assign(variables: dict[bytes, bytes]) -> None:
+def assign(variables: Iterable[tuple[bytes, bytes]]) -> None:
     """Sets variables without passing the hooks, whose time would show in short calls."""
-    for name, value in variables.items():
+    for name, value in variables:
         if _data.get(name) != value:
             _putenv(name, value)
             _data[name] = value

@@ -15,7 +15,7 @@ import multiprocessing.reduction
 import os
 import sys
 import types
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from _acme.importing import modules, search_path
@@ -79,9 +79,9 @@ class Variables:
         connection.Connection._recv_bytes = receive_and_refresh
 
 
-def _parsed(entries: bytes) -> dict[bytes, bytes]:
+def _parsed(entries: bytes) -> Iterator[tuple[bytes, bytes]]:
     words = iter(entries.split(b"\0"))
-    return dict(zip(words, words))
+    return zip(words, words)
 
 
 def share(stored: Any, project: list[str], has_library: bool) -> tuple[Variables, Any]:

@@ -91,7 +91,7 @@ export interface EncodedFile {
   readonly name: string;
   readonly parts: readonly Uint8Array[];
   /** The result's main file, if this file holds an additional output. */
-  readonly partOf?: string;
+  readonly partOf?: string | undefined;
   readonly contents?: Omit<WrittenResult, "file" | "bytes" | "crc32"> | undefined;
 }
 
@@ -171,13 +171,23 @@ function arraysFile(
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** A pre-encoded HDF5 file, which is filled with the numbers of each result. */
+/** A pre-encoded HDF5 file, which is filled with the numbers of each result of the same kind. */
 interface Pattern {
-  /** Type and shape of each array. */
-  readonly kind: string;
+  /** The type and shape of each array, and all else that the file says about the result. */
+  readonly kind: readonly unknown[];
   readonly stencil: Stencil;
 }
 
+function kindOf(arrays: readonly NDArray[], { names, types, form }: OutputInfo): unknown[] {
+  const kind: unknown[] = [types?.recipe, form && JSON.stringify(form), names.length, ...names];
+  for (const { dtype, shape } of arrays) kind.push(dtype, ...shape);
+  return kind;
+}
+
+const isSameKind = (one: readonly unknown[], other: readonly unknown[]): boolean =>
+  one.length === other.length && one.every((item, k) => item === other[k]);
+
+const taskId = new BigInt64Array(1);
 /** The most recently used pattern for each run on this thread. */
 const patterns = new WeakMap<ResultOrigin, Pattern>();
 
@@ -196,16 +206,17 @@ function resultParts(
   const canUsePattern =
     info.apart.length === 0 && arrays.every(({ data }) => ArrayBuffer.isView(data));
   if (!canUsePattern) return encodeFile(resultTree(location, index, outputs, info));
-  const arrayTypes = arrays.map(({ dtype, shape }) => `${dtype}[${shape}]`);
-  const kind = [...arrayTypes, ...info.names, info.types?.recipe, JSON.stringify(info.form)].join();
+  const kind = kindOf(arrays, info);
   let pattern = patterns.get(origin);
-  if (pattern?.kind !== kind) {
+  if (pattern === undefined || !isSameKind(pattern.kind, kind)) {
     pattern = { kind, stencil: new Stencil(resultTree(location, index, arrays, info)) };
     patterns.set(origin, pattern);
   }
   const numbers = arrays.map(({ data }) => data as TypedArray);
+  taskId[0] = BigInt(index);
+  numbers.push(taskId);
   const copiedTo = arrays[0] && offsetInStack(layout, index, arrays[0]);
-  return pattern.stencil.fill([...numbers, BigInt64Array.of(BigInt(index))], copiedTo);
+  return pattern.stencil.fill(numbers, copiedTo);
 }
 
 function resultTree(

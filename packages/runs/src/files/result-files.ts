@@ -30,35 +30,24 @@ export {
   type WrittenResult,
 } from "./encode-result.js";
 
-/** A destination that collects result files and publishes them together. */
-export interface FileBatch
-  extends Pick<PublishBatch, "size" | "bytes" | "publish" | "discard" | "keepName"> {
-  /** How many files may wait. The default is for files that stay open until they are published. */
-  readonly sizeMax?: number;
-  /** @param holder - only passed to a {@link PublishBatch} */
-  addBytes(path: string, parts: readonly Uint8Array[], holder?: ArrayHolder): Promise<void> | void;
-}
-
 /**
  * Stores the results of one task. `put` each result, and `flush` whenever `isDue` and at the end. `discard` drops the
  * files that are not yet published.
  */
 export class ResultFiles {
-  /** False for packs, because another process can only write into a separate file. */
-  readonly takesHeldArrays: boolean;
+  readonly takesHeldArrays = true;
   readonly #location: StorePlace;
-  readonly #batch: FileBatch;
+  readonly #batch: PublishBatch;
   #unpublished: Omit<EncodedFile, "parts">[] = [];
   #batchStartMs = 0;
   #hasWritten = false;
   /** The bytes in this batch that a holder wrote, and that never used this process's memory. */
   #heldBytes = 0;
 
-  constructor(location: StorePlace, batch?: FileBatch) {
+  constructor(location: StorePlace) {
     const { fsync } = location.origin;
     this.#location = location;
-    this.takesHeldArrays = batch === undefined;
-    this.#batch = batch ?? new PublishBatch({ syncs: fsync, syncsFolders: fsync });
+    this.#batch = new PublishBatch({ syncs: fsync, syncsFolders: fsync });
   }
 
   /**
@@ -129,10 +118,11 @@ export class ResultFiles {
     for (const file of await files) await this.#add(file, holder);
   }
 
-  #add({ parts, ...file }: EncodedFile, holder?: ArrayHolder): Promise<void> | void {
+  #add(file: EncodedFile, holder?: ArrayHolder): Promise<void> | void {
+    const { name, parts, partOf, contents } = file;
     // If writing fails, the batch does not grow, and the next file overwrites this entry.
-    this.#unpublished[this.#batch.size] = file;
-    return this.#batch.addBytes(this.#pathOf(file.name), parts, holder);
+    this.#unpublished[this.#batch.size] = { name, partOf, contents };
+    return this.#batch.addBytes(this.#pathOf(name), parts, holder);
   }
 
   #pathOf(name: string): string {
@@ -142,9 +132,9 @@ export class ResultFiles {
   /** Whether the batch is large or old enough to be flushed. */
   get isDue(): boolean {
     const { filesTogether, bytesTogether, togetherMs } = storageLimits;
-    const { size, bytes, sizeMax = filesTogether } = this.#batch;
+    const { size, bytes } = this.#batch;
     if (size === 0) return false;
-    if (size >= sizeMax || bytes >= bytesTogether) return true;
+    if (size >= filesTogether || bytes >= bytesTogether) return true;
     return performance.now() - this.#batchStartMs >= togetherMs;
   }
 

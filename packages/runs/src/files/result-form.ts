@@ -29,10 +29,12 @@ export function formOf(value: unknown, { arrays }: StoredOutputs): ResultForm | 
   const of = pythonOriginal(value) ?? kindOf(value);
   const isSplit = isTuple(value) || of === "list";
   const outputs = isSplit ? (value as readonly unknown[]) : [value];
-  const where = (test: (output: unknown) => boolean) =>
-    outputs.flatMap((output, k) => (test(output) ? k : []));
-  const empty = where((output) => Array.isArray(output) && output.length === 0);
-  const bigints = where((output) => typeof output === "bigint");
+  const empty: number[] = [];
+  const bigints: number[] = [];
+  outputs.forEach((output, k) => {
+    if (Array.isArray(output) && output.length === 0) empty.push(k);
+    else if (typeof output === "bigint") bigints.push(k);
+  });
   const isAmbiguous = {
     scalar: false,
     array: arrays[0]?.shape.length === 1 && arrays[0].shape[0] === 1,

@@ -305,14 +305,16 @@ export function smallArrays(arrays: readonly NDArray[]): readonly SmallArray[] |
   if (count > storageLimits.inlineElements) return undefined;
   const isShort = ({ dtype }: NDArray) => (textWidth(dtype) ?? 0) <= storageLimits.inlineElements;
   if (!arrays.every((array) => array.dtype !== "str" && isShort(array))) return undefined;
-  return arrays.map(({ data, dtype }) => ({ dtype, values: Array.from(plainEntries(data)) }));
+  return arrays.map(({ data, dtype }) => ({ dtype, values: plainEntries(data) }));
 }
 
-function plainEntries(data: NDArray["data"]): Iterable<number | string> {
-  if (data instanceof BigInt64Array || data instanceof BigUint64Array) {
-    return new Uint32Array(data.buffer, data.byteOffset, 2 * data.length);
-  }
-  return data as Iterable<number | string>;
+function plainEntries(data: NDArray["data"]): (number | string)[] {
+  const isBig = data instanceof BigInt64Array || data instanceof BigUint64Array;
+  const entries = isBig ? new Uint32Array(data.buffer, data.byteOffset, 2 * data.length) : data;
+  // `Array.from` would go through an iterator, which takes ten times as long.
+  const values: (number | string)[] = [];
+  for (let k = 0; k < entries.length; k++) values.push(entries[k] as number | string);
+  return values;
 }
 
 /** Restores an array that `smallArrays` has converted. */

@@ -1,18 +1,17 @@
 // Stores results on the worker as records of a pack, a file that holds many results. They are encoded
 // exactly like result files, and buffered in memory until they are published.
 //
-// Start at `PackedResults`, at the end. It lets `ResultFiles` encode into `FilesInMemory`, and converts the files to
-// records with `resultRecord`.
-import { basename } from "node:path";
+// Start at `PackedResults`. It converts the files of each result to a record with `resultRecord`.
 import { crc32 } from "node:zlib";
-import type { PublishedFile } from "@acme/hdf5";
+import { joinBlocks } from "@acme/hdf5";
+import { runningTask } from "@acme/runtime/task";
 import { totalBytes } from "@acme/runtime/values";
 import {
-  type FileBatch,
-  ResultFiles,
+  type EncodedFile,
+  encodeResult,
   type StorePlace,
   type WrittenResult,
-} from "../files/result-files.js";
+} from "../files/encode-result.js";
 import { storageLimits } from "../limits.js";
 import type { ResultNotes } from "./pack-format.js";
 import { type NewRecord, type PackLocation, threadWriter } from "./pack-writer.js";
@@ -36,7 +35,7 @@ export function resultRecord(
   const { file, bytes, crc32, shapes, dtype, apart, names, types, form } = written;
   const extraFiles = files.slice(1);
   const apartBytes = extraFiles.length === 0 ? undefined : extraFiles.map(totalBytes);
-  const data = files.flat();
+  const data = files.length === 1 ? (files[0] as Pieces) : files.flat();
   const notes = {
     file,
     bytes,
@@ -62,48 +61,10 @@ export function resultRecord(
   };
 }
 
-/** Keeps the files of results in memory instead of writing them. */
-class FilesInMemory implements FileBatch {
-  /** No files are open, so only size and age limit how many results share a sync. */
-  readonly sizeMax = Number.POSITIVE_INFINITY;
-  bytes = 0;
-  /** The content of the files in the last published batch, by name. */
-  published = new Map<string, Pieces>();
-  #pendingFiles: (readonly [path: string, Pieces])[] = [];
-
-  get size(): number {
-    return this.#pendingFiles.length;
-  }
-
-  addBytes(path: string, pieces: Pieces): void {
-    const bytes = totalBytes(pieces);
-    // Copy small results, since the next call may reuse their memory. A large result is published before
-    // that call.
-    this.#pendingFiles.push([
-      path,
-      bytes < storageLimits.bytesTogether ? [Buffer.concat(pieces)] : pieces,
-    ]);
-    this.bytes += bytes;
-  }
-
-  async publish(): Promise<PromiseSettledResult<PublishedFile>[]> {
-    const pendingFiles = this.#pendingFiles;
-    void this.discard();
-    this.published = new Map(pendingFiles.map(([path, pieces]) => [basename(path), pieces]));
-    return pendingFiles.map(([path, pieces]) => ({
-      status: "fulfilled",
-      value: { path, bytes: totalBytes(pieces), crc32: checksumPieces(pieces), published: true },
-    }));
-  }
-
-  async discard(): Promise<void> {
-    this.#pendingFiles = [];
-    this.bytes = 0;
-  }
-
-  keepName(): void {
-    throw new Error("a file in memory has no name to keep");
-  }
+/** A result whose record has not been written. */
+interface PendingResult {
+  readonly record: NewRecord & Pick<ResultNotes, "apartBytes">;
+  readonly written: WrittenResult;
 }
 
 /**
@@ -112,57 +73,70 @@ class FilesInMemory implements FileBatch {
  */
 export class PackedResults {
   readonly #location: StorePlace;
-  readonly #memoryBatch = new FilesInMemory();
-  readonly #files: ResultFiles;
-  #ids: number[] = [];
+  #pending: PendingResult[] = [];
+  #bytes = 0;
+  #startMs = 0;
 
   constructor(location: StorePlace) {
     this.#location = location;
-    this.#files = new ResultFiles(location, this.#memoryBatch);
   }
 
-  /** @throws ResultShapeError, ResultValueError, Hdf5Error */
+  /** Returns a promise only if it has to wait. @throws ResultShapeError, ResultValueError, Hdf5Error */
   put(id: number, value: unknown): Promise<void> | void {
-    const encoding = this.#files.put(id, value);
-    if (encoding) return encoding.then(() => void this.#ids.push(id));
-    this.#ids.push(id);
+    const files = encodeResult(this.#location, id, value);
+    return Array.isArray(files) ? this.#add(id, files) : files.then((all) => this.#add(id, all));
   }
 
+  #add(id: number, files: readonly EncodedFile[]): void {
+    const { origin, revision = 0 } = this.#location;
+    const main = files.at(-1) as EncodedFile;
+    // Copy small results, since the next call may reuse their memory. A large result is published before that call.
+    const kept = ({ parts }: EncodedFile) =>
+      totalBytes(parts) < storageLimits.bytesTogether ? [joinBlocks(parts)] : parts;
+    const pieces = kept(main);
+    const written = {
+      file: main.name,
+      bytes: totalBytes(pieces),
+      crc32: checksumPieces(pieces),
+      ...main.contents,
+    };
+    const all = [pieces, ...files.slice(0, -1).map(kept)];
+    const record = resultRecord({ id, revision }, written, all, origin.codeHash);
+    if (this.#pending.push({ record, written }) === 1) this.#startMs = performance.now();
+    this.#bytes += record.bytes;
+  }
+
+  /** No files are open, so only size and age limit how many results share a sync. */
   get isDue(): boolean {
-    return this.#files.isDue;
+    const { bytesTogether, togetherMs } = storageLimits;
+    if (this.#pending.length === 0) return false;
+    return this.#bytes >= bytesTogether || performance.now() - this.#startMs >= togetherMs;
   }
 
-  discard(): Promise<void> {
-    this.#ids = [];
-    return this.#files.discard();
+  async discard(): Promise<void> {
+    this.#pending = [];
+    this.#bytes = 0;
   }
 
   /** @param after - as in `ResultFiles.flush` */
   async flush(after?: Promise<unknown>): Promise<PromiseSettledResult<WrittenResult>[]> {
     const { payload: folder, name, origin, revision = 0 } = this.#location;
-    const ids = this.#ids;
-    this.#ids = [];
-    const encoded = (await this.#files.flush()) as PromiseFulfilledResult<WrittenResult>[];
-    if (encoded.length === 0) return [];
-    const { published } = this.#memoryBatch;
-    const records = encoded.map(({ value }, k) => {
-      const files = [value.file, ...(value.apart ?? [])].map(
-        (file) => published.get(file) as Pieces,
-      );
-      return resultRecord({ id: ids[k] as number, revision }, value, files, origin.codeHash);
-    });
-    published.clear();
+    const pending = this.#pending;
+    if (pending.length === 0) return [];
+    runningTask()?.dropped?.(this.#bytes);
+    void this.discard();
     try {
       await after;
       const writer = threadWriter({ folder, name, runId: origin.runId, revision });
+      const records = pending.map(({ record }) => record);
       const locations = await writer.publish(records, { syncs: origin.fsync });
-      return encoded.map(({ value }, k) => {
-        const apartBytes = records[k]?.apartBytes;
-        const packed = { ...(locations[k] as PackLocation), ...(apartBytes && { apartBytes }) };
-        return { status: "fulfilled", value: { packed, ...value } };
+      return pending.map(({ record: { apartBytes }, written }, k) => {
+        const location = locations[k] as PackLocation;
+        const packed = apartBytes ? { ...location, apartBytes } : location;
+        return { status: "fulfilled", value: Object.assign(written, { packed }) };
       });
     } catch (reason) {
-      return encoded.map(() => ({ status: "rejected", reason }));
+      return pending.map(() => ({ status: "rejected", reason }));
     }
   }
 }
