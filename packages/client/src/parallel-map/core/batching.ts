@@ -38,7 +38,7 @@ export function sendableTaskCount(turn: Turn): number {
     return Math.max(pilotCalls - state.finishedAttempts, 2 * usableSlots(state)) - state.tasks.size;
   }
   const typicalMs = typicalDuration(state);
-  if (!state.rules.neverBatch && typicalMs === null) {
+  if (!state.rules.neverBatch && typicalMs === null && !state.rules.isInProcess) {
     // No call has finished, perhaps because workers are still queued or importing a large library. Limit
     // the tasks, since calls cannot be batched until their duration is known.
     return (
@@ -52,10 +52,9 @@ export function sendableTaskCount(turn: Turn): number {
 
 /** Returns the batch size, which is 1 if calls are long or their duration is unknown. */
 export function callsPerTask(state: MapState): number {
-  const { taskMs, taskCalls, taskBytes, minBatchShare, minBatchMs, minBatchShareMax } =
-    mapCoreLimits;
+  const { taskCalls, taskBytes, minBatchShare, minBatchMs, minBatchShareMax } = mapCoreLimits;
   const typicalMs = typicalDuration(state);
-  if (state.rules.neverBatch || !isShortCall(typicalMs)) return 1;
+  if (state.rules.neverBatch || !isShortCall(state, typicalMs)) return 1;
   const callsIn = (ms: number) => ms / Math.max(typicalMs, Number.MIN_VALUE);
   const slots = usableSlots(state);
   const waitingCount = state.waiting.length;
@@ -67,7 +66,7 @@ export function callsPerTask(state: MapState): number {
   const minBatch = Math.max(minUsefulBatch, (startedCount * minBatchShare) / slots);
   const bounds = [
     taskCalls,
-    callsIn(taskMs),
+    callsIn(targetTaskMs(state)),
     taskBytes / Math.max(state.bytesPerCall, 1),
     // Aim for at least two tasks per slot, so that faster slots can take more of the work. A round gets
     // exactly one: more cost time, and fewer leave slots idle if its calls are longer than the last round's.
@@ -78,18 +77,24 @@ export function callsPerTask(state: MapState): number {
   return Math.max(1, Math.floor(Math.min(...bounds)));
 }
 
-export function isShortCall(durationMs: number | null): durationMs is number {
-  return durationMs !== null && durationMs <= mapCoreLimits.taskMs / 2;
+function targetTaskMs(state: MapState): number {
+  const { taskMs, taskMsPerSlot, taskMsMax } = mapCoreLimits;
+  if (!state.rules.isInProcess) return taskMs;
+  return Math.min(Math.max(taskMs, taskMsPerSlot * usableSlots(state)), taskMsMax);
+}
+
+export function isShortCall(state: MapState, durationMs: number | null): durationMs is number {
+  return durationMs !== null && durationMs <= targetTaskMs(state) / 2;
 }
 
 /**
  * Whether the calls are short, or too few have finished to rule that out. On a busy machine the first short calls
  * look long, and a call that was sent singly cannot be batched later.
  */
-function mayBeShort({ durations }: MapState, typicalMs: number | null): boolean {
-  if (isShortCall(typicalMs)) return true;
-  const isEarly = durations.length < mapCoreLimits.durations;
-  return isEarly && (typicalMs ?? 0) <= mapCoreLimits.doubtfulMs;
+function mayBeShort(state: MapState, typicalMs: number | null): boolean {
+  if (isShortCall(state, typicalMs)) return true;
+  const isEarly = state.durations.length < mapCoreLimits.durations;
+  return isEarly && (typicalMs ?? 0) <= mapCoreLimits.doubtfulShare * targetTaskMs(state);
 }
 
 /** Returns the median of recent durations, which discounts the slow first calls of each worker. */

@@ -43,8 +43,14 @@ export const mapCoreLimits = Object.freeze({
   tasksAtLeast: 8,
   /** The target duration of a task. Calls that take more than half of this are not batched. */
   taskMs: 100,
-  /** Calls of up to this duration count as long only once `durations` of them have finished. */
-  doubtfulMs: 150,
+  /**
+   * A task costs the map's thread a few milliseconds if its worker is there too. So that one thread keeps up with
+   * many slots, the target is then `taskMsPerSlot` for each, up to `taskMsMax`.
+   */
+  taskMsPerSlot: 25,
+  taskMsMax: 400,
+  /** Calls of up to this multiple of the target count as long only once `durations` of them have finished. */
+  doubtfulShare: 1.5,
   /** A task that has run this long returns its remaining calls, since they are slower than estimated. */
   handBackMs: 500,
   /**

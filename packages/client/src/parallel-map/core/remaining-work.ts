@@ -42,7 +42,7 @@ function remainingTasks(state: MapState, calls: number): RemainingTasks {
   const typicalMs = typicalDuration(state);
   const concurrency = Math.min(calls, inFlightLimit(state));
   // Short calls are queued many per slot, so they keep fewer slots busy than their number suggests.
-  const slots = isShortCall(typicalMs)
+  const slots = isShortCall(state, typicalMs)
     ? (concurrency * typicalMs) / (tasksPerSlot * taskMs)
     : concurrency;
   // Until a call has finished, its duration is a guess. Count only the calls that can be in flight at once,

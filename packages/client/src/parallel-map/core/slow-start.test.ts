@@ -20,16 +20,23 @@ const rules = {
 } as const;
 
 /** Ends the first `count` tasks in order, and returns all that were sent. */
-function tasksAfter(count: number, durationOf: (index: number) => number): CallBatch[] {
-  const state = new MapState({ ...rules, retries: noRetries }, total);
+function tasksAfter(
+  count: number,
+  durationOf: (index: number) => number,
+  { slots = 2, isInProcess = false, startMs = 0 } = {},
+): CallBatch[] {
+  const state = new MapState({ ...rules, retries: noRetries, isInProcess }, total);
+  let nowMs = 0;
   const sent: CallBatch[] = [];
   const post = (event: MapEvent) => {
     const out = new MapOutbox();
-    step(state, [event], 0, out);
+    step(state, [event], nowMs, out);
     sent.push(...out.send);
   };
-  post({ type: "slots", count: 2 });
+  post({ type: "slots", count: slots });
   post({ type: "arrived", indexes: Array.from({ length: total }, (_, i) => i), pulled: total });
+  nowMs = startMs;
+  post({ type: "slots", count: slots });
   for (let at = 0; at < Math.min(count, sent.length); at++) {
     const { taskId, indexes } = sent[at]!;
     const ends = indexes.map(
@@ -48,4 +55,19 @@ test("short calls are batched although the pilot's calls were slow", () => {
 
 test("calls that stay slow are all sent once enough have finished", () => {
   expect(tasksAfter(mapCoreLimits.durations, () => 80)).toHaveLength(total);
+});
+
+test("short calls in the map's own process are batched after a slow import", () => {
+  const startMs = 2 * mapCoreLimits.pilotMs;
+  expect(tasksAfter(total, () => 1, { isInProcess: true, startMs }).length).toBeLessThan(150);
+});
+
+test("tasks grow with the number of slots that the map's thread serves", () => {
+  const largest = (slots: number, isInProcess: boolean) =>
+    Math.max(
+      ...tasksAfter(total, () => 50, { slots, isInProcess }).map(({ indexes }) => indexes.length),
+    );
+  expect([largest(2, true), largest(16, true), largest(64, true), largest(16, false)]).toEqual([
+    2, 8, 8, 2,
+  ]);
 });

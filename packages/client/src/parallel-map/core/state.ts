@@ -191,6 +191,8 @@ export interface MapRules {
   readonly neverBatch?: boolean;
   /** Set if the program submits calls in rounds, and may wait for each round before the next. */
   readonly hasRounds?: boolean;
+  /** Set if the worker runs in the map's thread. That thread then serves all slots, and no further ones will join. */
+  readonly isInProcess?: boolean;
   /** The worker memory that a first attempt requires, or null if there is no requirement. */
   readonly memoryBytes: number | null;
 }

@@ -3,6 +3,7 @@
 // outcome to `outcome-recorder.ts`.
 
 import { ScriptEditedError, type SubmittedScripts } from "@acme/calls";
+import { InProcessCluster } from "@acme/cluster";
 import { TurnLoop } from "@acme/comm";
 import { mapOfKey } from "@acme/protocol";
 import type { Client } from "../../client.js";
@@ -118,9 +119,11 @@ export class CallDispatcher {
       this.descriptions = new TaskDescriptions({ idOf: task.idOf, inputsOf });
     const source = this.#definition.inputs.open();
     // Calls with individual requests cannot be batched, since a task has one size and one time limit.
-    const rules = this.#definition.inputs.requests
-      ? { ...this.#rules, neverBatch: true }
-      : this.#rules;
+    const rules = {
+      ...this.#rules,
+      ...(this.#definition.inputs.requests && { neverBatch: true }),
+      isInProcess: client?.session.cluster instanceof InProcessCluster,
+    };
     const state = new MapState(rules, this.#report.total - (this.#folder?.done.size ?? 0));
     const shouldValidate = process.env.ACME_VALIDATE === "1";
     const cancel = () => this.#loop?.post({ type: "cancel" });
