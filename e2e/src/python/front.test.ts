@@ -32,6 +32,10 @@ it("repeats the set-up of libraries", { timeout: 300_000 }, (context) =>
   ),
 );
 
+it("passes large values through files", { timeout: 300_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_large_values"),
+);
+
 it("counts the values of read results and of configs", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_stages.ReadResults", "test_configs.Values"),
 );

@@ -71,6 +71,7 @@ export {
   writeFile,
 } from "./publish-file.js";
 export { arrayOfBytes, copyDataset, readDataset } from "./read-dataset.js";
+export { SmallFiles } from "./small-files.js";
 export { isTemporaryName } from "./temporary-files.js";
 export {
   type Attributes,

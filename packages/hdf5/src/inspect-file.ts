@@ -170,7 +170,7 @@ function assertOwnFormat(condition: boolean): asserts condition {
   if (!condition) throw new ForeignFileError();
 }
 
-interface Message {
+export interface Message {
   readonly type: number;
   readonly body: Buffer;
 }
@@ -245,8 +245,13 @@ async function readHeader(file: FileBytes, at: number): Promise<Message[]> {
   assertOwnFormat(
     headerBytes.readUInt32LE(10 + length) === lookup3(headerBytes.subarray(0, 10 + length)),
   );
+  return parseMessages(headerBytes.subarray(0, 10 + length));
+}
+
+/** @param headerBytes - an object header without its checksum */
+export function parseMessages(headerBytes: Buffer): Message[] {
   const messages: Message[] = [];
-  for (let from = 10; from < 10 + length; ) {
+  for (let from = 10; from < headerBytes.length; ) {
     const bytes = headerBytes.readUInt16LE(from + 1);
     messages.push({
       type: headerBytes[from]!,
@@ -257,7 +262,7 @@ async function readHeader(file: FileBytes, at: number): Promise<Message[]> {
   return messages;
 }
 
-interface HardLink {
+export interface HardLink {
   readonly name: string;
   readonly at: number;
 }
@@ -294,7 +299,10 @@ async function readDenseLinks(file: FileBytes, at: number): Promise<(HardLink | 
 }
 
 /** Parses a link message. `link` is undefined for a soft or external link. */
-function parseLink(body: Buffer): { readonly link: HardLink | undefined; readonly bytes: number } {
+export function parseLink(body: Buffer): {
+  readonly link: HardLink | undefined;
+  readonly bytes: number;
+} {
   // Expect the version and flags that `encodeLink` writes, which fix the offsets below.
   assertOwnFormat(body.length > 14 && body[0] === 1 && body[1] === 0x1d);
   const nameBytes = body.readUInt16LE(12);
@@ -304,7 +312,10 @@ function parseLink(body: Buffer): { readonly link: HardLink | undefined; readonl
   return { link: undefined, bytes: end + 2 + body.readUInt16LE(end) };
 }
 
-function datasetSummary(name: string, messages: readonly Message[]): DatasetSummary | undefined {
+export function datasetSummary(
+  name: string,
+  messages: readonly Message[],
+): DatasetSummary | undefined {
   const bodyOf = (messageType: number) => messages.find(({ type }) => type === messageType)?.body;
   const space = bodyOf(MessageType.dataspace);
   const datatype = bodyOf(MessageType.datatype);
@@ -385,7 +396,7 @@ async function readHeapText(file: FileBytes, reference: Buffer): Promise<string>
 
 const UNDEFINED = 0xffff_ffff_ffff_ffffn;
 
-function readUint64(bytes: Buffer, at: number): number {
+export function readUint64(bytes: Buffer, at: number): number {
   const value = Number(bytes.readBigUInt64LE(at));
   assertOwnFormat(Number.isSafeInteger(value));
   return value;

@@ -157,6 +157,7 @@ export type {
   ServeRequest,
   StoredRequest,
   SubmittedCall,
+  ValueData,
   VariablesRequest,
 } from "./serve-messages.js";
 export {

@@ -28,6 +28,8 @@ export interface PickledFunction {
   /** The folder that holds `files`. The first file is the archive, and the rest are its large buffers. */
   readonly folder: string;
   readonly files: readonly string[];
+  /** Where workers leave large results that are not stored. Default: `folder`. */
+  readonly resultsFolder?: string | undefined;
   /** For a growing map that stores nothing, the archive itself in base64. `files` then does not name it. */
   readonly archive?: string | undefined;
   /** The arguments that are passed by position, in their order. */
@@ -123,6 +125,8 @@ export interface PlaceRequest {
   readonly cleanupThresholdDays?: number | undefined;
   /** True if the map's results are not stored as files. */
   readonly isTemporary?: boolean | undefined;
+  /** True if only this machine needs a temporary folder. Otherwise it is in the working directory. */
+  readonly isLocal?: boolean | undefined;
   /** True if the folder is for growing maps, and stays until `endMaps`. */
   readonly isHeld?: boolean | undefined;
 }
@@ -232,8 +236,25 @@ export type ServeRequest = {
     }
   | { readonly op: "versionOfMap"; readonly map: PickledMap }
   | { readonly op: "finish"; readonly map: number }
-  | { readonly op: "interrupt" | "endJobs" | "endMaps" }
+  | { readonly op: "interrupt" | "release" | "endJobs" | "endMaps" }
 );
+
+/** A result for Python. It is one pickle, or the datasets to which its recipe refers. */
+export interface ValueData {
+  readonly recipe?: string | undefined;
+  /** NumPy's type of each dataset, or `str` for texts that each end with NUL. */
+  readonly dtypes?: readonly string[] | undefined;
+  /** The pickle, or the elements of each dataset. Empty if they are in `file`. */
+  readonly parts: readonly Uint8Array[];
+  /** The bytes of the stored result, their checksum, and where the parts are in `path`. */
+  readonly file?: {
+    readonly path: string;
+    readonly at: number;
+    readonly bytes: number;
+    readonly crc32: number;
+    readonly ranges: readonly (readonly [at: number, bytes: number])[];
+  };
+}
 
 /** A line that `acme serve` writes while it works on a request. */
 export type ServeEvent =
@@ -252,17 +273,24 @@ export type ServeEvent =
       /** How to reach the dashboard, or what a detached run waits for. */
       readonly note?: string | undefined;
     }
+  /** Rows of a table as JSON objects, each followed by a comma. */
   | { readonly event: "rows"; readonly text: string }
-  /** A chunk of a pickle. A `value` event follows the last chunk. */
-  | { readonly event: "bytes"; readonly base64: string }
+  /** A piece of a part that is too long for one line. The `value` event has the last piece. */
   | {
+      readonly event: "bytes";
+      readonly position: number;
+      readonly part: number;
+      readonly base64: string;
+    }
+  | (Omit<ValueData, "parts"> & {
       readonly event: "value";
       readonly position: number;
-      readonly recipe?: string | undefined;
+      /** In base64. */
+      readonly parts: readonly string[];
       readonly isTrusted: boolean;
       /** How long a submitted call took, unless it was stored before. */
       readonly ms?: number | undefined;
-    }
+    })
   /** A submitted call has failed. `exception` is the base64 of a pickle, if Python could make one. */
   | {
       readonly event: "failed";

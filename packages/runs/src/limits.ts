@@ -121,6 +121,10 @@ export const resultLimits = Object.freeze({
   cellBytes: 2 ** 14,
   /** Calls whose files are read in one turn of the event loop. */
   callsAtOnce: 256,
+  /** If their small files take longer than this to read one after another, the rest are read concurrently. */
+  readInTurnMs: 15,
+  /** A table of up to this many calls keeps their states in memory. A larger one looks them up twice. */
+  callsKept: 50_000,
   /** How many field values an in-memory table caches from its first pass, and the maximum length of each. */
   fieldsKept: 2_000_000,
   keptChars: 100,

@@ -149,9 +149,7 @@ class ParallelMap:
         # As in ACME, a function that takes `taskID` saves its own results.
         for_memory["output"] = "memory" if calls is self._calls else "none"
         self._seed = for_memory.setdefault("seed", new_seed())
-        events: list[Event] = []
-        self._submit("compute", calls, options, for_memory, events.append)
-        return self._collect(events, options) if calls is self._calls else None
+        return self._collect(calls, options, for_memory)
 
     def debug(self, position: int) -> Any:
         """Runs the call at ``position`` in this process, so that ``%debug`` and breakpoints work.
@@ -344,6 +342,8 @@ class ParallelMap:
                     {"op": op, "map": pickled.request, "options": options}, display
                 )
             place = self._store(pickled, connection, display, options, on_value is not None)
+            if on_value is not None:
+                ending.callback(_release_folder, connection)
             if pickled.generators is not None:
                 self._children = pickled.generators.take(place["folder"], self._name)
             run = place["folder"] and Run(place["folder"], place["name"])
@@ -402,13 +402,17 @@ class ParallelMap:
     def _new_display(self, shows_progress: bool) -> Display:
         return Display(self._name, shows_progress)
 
-    def _collect(self, events: list[Event], options: dict[str, Any]) -> Any:
-        from acme_js._results._in_memory import stacked, values_of
+    def _collect(self, calls: Calls, given: dict[str, Any], options: dict[str, Any]) -> Any:
+        from acme_js._results._in_memory import Collected, stacked
 
-        self._values = values_of(events, self.n_inputs)
-        if (shape := options.get("result_shape")) is None:
+        collected = Collected(self.n_inputs)
+        self._submit("compute", calls, given, options, collected.add)
+        if calls is not self._calls:
+            return None
+        self._values = collected.values
+        if (shape := given.get("result_shape")) is None:
             return self._values
-        return stacked(self._values, shape, options.get("result_dtype", "float"))
+        return stacked(self._values, shape, given.get("result_dtype", "float"))
 
     def _call_here(self, options: dict[str, Any], position: int | None) -> list[Any]:
         """Runs one call in isolation or, without a position, the selected calls as a loop."""
@@ -445,3 +449,10 @@ class ParallelMap:
         if not options.get("setup_interactive", True) or not (in_notebook() or sys.stdin.isatty()):
             return True
         return not input(f"Run all {self.n_inputs} calls? [Y/n] ").lower().startswith("n")
+
+
+def _release_folder(connection: Connection) -> None:
+    """Has the temporary folder deleted, through which large results have come."""
+    with contextlib.suppress(AcmeError):
+        if connection.is_open:
+            connection.ask({"op": "release"}, Display())

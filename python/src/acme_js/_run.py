@@ -96,7 +96,7 @@ class Run:
         meta = self._read({"op": "table"}, lambda event: texts.append(event["text"]))
         for warning in meta["warnings"]:
             warn(warning)
-        rows = [json.loads(line) for line in "".join(texts).split("\n") if line]
+        rows = json.loads(f"[{''.join(texts)[:-1]}]")
         return frame_of(rows, meta["columns"], meta["inputColumns"])
 
     def to_xarray(self, *names: str) -> xarray.Dataset:

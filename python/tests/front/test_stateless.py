@@ -15,11 +15,11 @@ from test_surroundings import InNotebook
 from _acme import results
 from _acme.kernel import archive, notebook
 from _acme.observing import context_reads
-from _acme.pickling import pickler
 from _acme.storing import pickled
 from acme_js._arguments import Calls
 from acme_js._futures._batch import Batch
 
+SPEC = {"pickled": {"folder": ""}}
 #: Each function returns 1 in a fresh copy, and more in one that has been called.
 WITH_STATE = {
     "global": "n = 0\ndef f(x):\n global n; n += 1; return n",
@@ -76,7 +76,7 @@ class Stateless(InNotebook):
         values = [1, -2, 2**53 + 1, 2**63, True, 0.5, numpy.float64(2), "", "ab", "a\0", (1, 2.5)]
         values += [(2**60, 0.5), [1, 2.5], [True, 1], one, one.astype(">i2"), numpy.ones((2, 1))]
         values += [(one, two), (one, one), [one, two], (one, 1), (), datetime.date.min]
-        known = pickled.Results(results, pickler.dumps, None)
+        known = pickled.Results(results, SPEC)
         for value in values * 2:
-            expected = pickled.Results(results, pickler.dumps, None).stored(value, "datasets")
+            expected = pickled.Results(results, SPEC).stored(value, "datasets")
             self.assertEqual(repr(known.stored(value, "datasets")), repr(expected))

@@ -2,10 +2,14 @@
 // these lines. Write errors are ignored: if the reader has exited, stdin closes too, which stops the server.
 import { Socket } from "node:net";
 import type { Writable } from "node:stream";
-import type { ServeEvent } from "@acme/protocol";
+import type { ServeEvent, ValueData } from "@acme/protocol";
 import { commandLimits } from "../limits.js";
 
-type ValueMetadata = Omit<Extract<ServeEvent, { event: "value" }>, "event">;
+type ValueEvent = Extract<ServeEvent, { event: "value" }>;
+
+interface SentValue extends Pick<ValueEvent, "position" | "isTrusted" | "ms"> {
+  readonly data: ValueData;
+}
 
 export class AnswerWriter {
   readonly #stream: Writable;
@@ -18,37 +22,53 @@ export class AnswerWriter {
 
   /** Resolves once the line is in the pipe, so that a slow reader holds up a fast writer. */
   write(line: object): Promise<void> {
+    return this.#writeText(lineOf(line));
+  }
+
+  #writeText(text: string): Promise<void> {
     return new Promise((resolve) => {
-      this.#stream.write(`${JSON.stringify(line)}\n`, () => resolve());
+      this.#stream.write(text, () => resolve());
       this.#stream.uncork();
     });
   }
 
-  /** Collects the small events of one turn in one write, since each write wakes the reader. */
-  async #writeBuffered(event: ServeEvent): Promise<void> {
+  /** Collects the lines of one turn in one write, since each write wakes the reader. */
+  async #writeBuffered(lines: string): Promise<void> {
     const stream = this.#stream;
-    if (stream.writableLength >= commandLimits.servedPieceBytes) return this.write(event);
+    if (stream.writableLength >= commandLimits.servedPieceBytes) return this.#writeText(lines);
     if (stream.writableCorked === 0) {
       stream.cork();
       setImmediate(() => stream.uncork());
     }
-    stream.write(`${JSON.stringify(event)}\n`);
+    stream.write(lines);
   }
 
   send(event: ServeEvent): Promise<void> {
     return this.write(event);
   }
 
-  /** Sends a pickled result in pieces, as `bytes` events, and then a `value` event that completes it. */
-  async sendValue(pickle: Uint8Array, metadata: ValueMetadata): Promise<void> {
-    const bytes = Buffer.from(pickle.buffer, pickle.byteOffset, pickle.byteLength);
+  /** Sends a `value` event for each result. A long part is preceded by `bytes` events. */
+  async sendValues(values: readonly SentValue[]): Promise<void> {
     const { servedPieceBytes } = commandLimits;
-    for (let at = 0; at < bytes.length; at += servedPieceBytes) {
-      await this.#writeBuffered({
-        event: "bytes",
-        base64: bytes.toString("base64", at, at + servedPieceBytes),
-      });
+    let lines = "";
+    for (const { position, isTrusted, ms, data } of values) {
+      const parts: string[] = [];
+      for (let rest of data.parts) {
+        for (; rest.length > servedPieceBytes; rest = rest.subarray(servedPieceBytes)) {
+          const base64 = toBase64(rest.subarray(0, servedPieceBytes));
+          await this.send({ event: "bytes", position, part: parts.length, base64 });
+        }
+        parts.push(toBase64(rest));
+      }
+      const { recipe, dtypes, file } = data;
+      const event = { event: "value", position, isTrusted, ms, recipe, dtypes, parts, file };
+      lines += lineOf(event);
     }
-    await this.#writeBuffered({ event: "value", ...metadata });
+    await this.#writeBuffered(lines);
   }
 }
+
+const lineOf = (line: object): string => `${JSON.stringify(line)}\n`;
+
+const toBase64 = ({ buffer, byteOffset, length }: Uint8Array): string =>
+  Buffer.from(buffer, byteOffset, length).toString("base64");

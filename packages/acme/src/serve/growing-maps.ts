@@ -88,7 +88,7 @@ export class GrowingMaps {
     const { id: position } = outcome;
     if ("failure" in outcome)
       return this.#answers.send({ event: "failed", position, ...callErrorFields(outcome.failure) });
-    const { pickle, recipe, durationMs: ms } = outcome;
-    return this.#answers.sendValue(pickle, { position, recipe, ms, isTrusted: true });
+    const { data, durationMs: ms } = outcome;
+    return this.#answers.sendValues([{ position, data, ms, isTrusted: true }]);
   }
 }

@@ -128,7 +128,8 @@ async function compute(
       if (call.status === "done") finished?.push(call.index);
       if ("path" in call) paths[call.index] = call.path as string;
       if (!("value" in call)) continue;
-      await answers.sendValue(call.value as Uint8Array, { position: call.index, isTrusted: true });
+      const data = { parts: [call.value as Uint8Array] };
+      await answers.sendValues([{ position: call.index, data, isTrusted: true }]);
     }
   } finally {
     clearInterval(timer);

@@ -14,6 +14,7 @@ import {
 import type { ServeEvent, ServeRequest } from "@acme/protocol";
 import { machineMemoryBytes } from "@acme/runtime";
 import { shortenEnd } from "@acme/runtime/text";
+import { totalBytes } from "@acme/runtime/values";
 import { commandLimits } from "../limits.js";
 import type { AnswerWriter } from "./answers.js";
 
@@ -42,7 +43,7 @@ export class RunReader {
   async table(request: RunRequest & { readonly op: "table" }): Promise<object> {
     const { folder, name } = await this.#checkRunVersion(request);
     const results = await readResults(folder, { name });
-    for await (const text of results.pythonLines())
+    for await (const text of results.pythonRows())
       await this.#answers.send({ event: "rows", text });
     const { columns, inputColumns, warnings } = results;
     const metadata = { columns, inputColumns, warnings };
@@ -57,7 +58,7 @@ export class RunReader {
 
   /** @throws NoRunError if the run's version differs from the one in the request */
   async #checkRunVersion(request: RunRequest): Promise<RunRequest> {
-    if (request.version !== undefined) await this.#pythonReader.count(request, 0);
+    if (request.version !== undefined) await this.#pythonReader.version(request);
     return request;
   }
 
@@ -68,12 +69,10 @@ export class RunReader {
   /** Sends at least one result of a range. Stops early at an unreadable result or at the size limit. */
   async values(request: RunRequest & { readonly op: "values" }): Promise<void> {
     let bytes = 0;
-    for await (const { pickle, ...metadata } of this.#pythonReader.read(
-      request,
-      requestedPositions(request),
-    )) {
-      await this.#answers.sendValue(pickle, metadata);
-      bytes += pickle.byteLength;
+    const positions = [...requestedPositions(request)];
+    for await (const values of this.#pythonReader.read(request, positions)) {
+      await this.#answers.sendValues(values);
+      for (const { data } of values) bytes += data.file?.bytes ?? totalBytes(data.parts);
       if (bytes >= commandLimits.servedValuesBytes) return;
     }
   }

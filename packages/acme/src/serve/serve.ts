@@ -26,7 +26,7 @@ import { resumeMap, setUpCluster, startMap } from "./maps.js";
 import { RunReader } from "./runs.js";
 
 /** Increment this when a request or answer changes its meaning, but not for new fields or requests. */
-const protocolVersion = 1;
+const protocolVersion = 2;
 
 interface ServeOptions {
   /** The file descriptor for answers; stdout if undefined. */
@@ -129,7 +129,10 @@ class Session {
       case "compute":
       case "detach":
       case "plan":
-        return startMap(request, this.#answers, signal).finally(() => this.release());
+        // Large results in memory are files in the folder, which Python may not have read yet.
+        return startMap(request, this.#answers, signal).finally(
+          () => request.options.output === "memory" || this.release(),
+        );
       case "resume":
         return resumeMap(request, this.#answers, signal);
       case "setup":
@@ -148,6 +151,7 @@ class Session {
         return raceWithAbort(this.#runs.wait(request, signal), signal);
       case "endJobs":
         return endKeptJobs();
+      case "release":
       case "interrupt":
         return this.release();
       default:

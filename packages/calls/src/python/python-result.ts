@@ -16,7 +16,7 @@ import {
  * - `tuple`: the same; a single dataset is a scalar.
  * - `named`: a tuple's names if any, and one entry per dataset.
  * - `outputs`: a tuple that is stored as one value.
- * - `pickle`: the pickled bytes of a value that only Python can read.
+ * - `pickle`: the pickled bytes of a value that only Python can read; if they are many, a list of pieces.
  * - `typed`: the Python types, the names if any, one entry per dataset, and what kind of value they were.
  */
 export type PythonResult = readonly [
@@ -30,7 +30,7 @@ export type PythonReport = readonly [...PythonResult, shown?: string, durationMs
 type TypedResult = [PythonTypes, string[], unknown[], ReturnedKind];
 
 export function resultToStore([kind, value]: PythonResult): unknown {
-  if (kind === "pickle") return new PickledResult(value as Uint8Array);
+  if (kind === "pickle") return new PickledResult(...[value as Uint8Array[]].flat());
   if (kind === "outputs") return markPythonTuple(value as unknown[]);
   if (kind === "typed") {
     const [types, names, outputs, original] = value as TypedResult;

@@ -37,6 +37,8 @@ from _acme.kernel import set_up, stateless
 from _acme.observing import context_reads
 from _acme.randomness import generators
 
+#: Ends the name of a file with a pickled dict of entries, which a submitted call may refer to.
+BUNDLE_SUFFIX = ".entries"
 #: The literals that need no parser: an integer, a float, and a string without escapes.
 _SIMPLE_LITERAL = re.compile(r"(-?[0-9]+)|(-?[0-9]+\.[0-9]+)|'([^'\\]*)'")
 
@@ -55,6 +57,8 @@ class Entries:
         self.names = set(self._archive.namelist())
         #: The current call's own archive entries, if it was submitted to a growing map.
         self._carried: Mapping[str, Any] = {}
+        #: The files of entries that the current call has, by name.
+        self._bundles: dict[str, dict[str, bytes]] = {}
         #: The entries read by the previous call and by the current call.
         self._last: dict[str, bytes] = {}
         self._used: dict[str, bytes] = {}
@@ -65,7 +69,7 @@ class Entries:
         return name in self._carried.get("entries", self.names)
 
     def begin_call(self, carried: Mapping[str, Any]) -> None:
-        self._carried = carried
+        self._carried = carried and {**carried, "entries": self._unbundled(carried)}
         self._last, self._used = self._used, {}
         # Collect garbage, since reference cycles could keep the previous call's memory-mapped
         # files, and their modified pages, alive.
@@ -73,6 +77,18 @@ class Entries:
             if any(one() is not None for one in self.maps):
                 gc.collect(generation)
         self.maps.clear()
+
+    def _unbundled(self, carried: Mapping[str, Any]) -> Mapping[str, bytes]:
+        """Returns a call's entries, including those that were too large to be sent with it."""
+        entries: Mapping[str, bytes] = carried["entries"]
+        names = [name for name in entries if name.endswith(BUNDLE_SUFFIX)]
+        self._bundles = {name: self._bundles[name] for name in names if name in self._bundles}
+        for name in names:
+            if name not in self._bundles:
+                with self._open(name, carried["folder"]) as file:
+                    self._bundles[name] = pickle.load(file)
+            entries = {**entries, **self._bundles[name]}
+        return entries
 
     def read(self, name: str) -> bytes:
         if name in self._carried.get("entries", ()):
@@ -89,16 +105,17 @@ class Entries:
         if name in self:
             return bytearray(self.read(name))
         # Map the file copy-on-write, so that processes share its unmodified pages.
-        with self._open(name) as file:
+        with self._open(name, (self._carried or self._spec)["folder"]) as file:
             mapped = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_COPY)
         self.maps.append(weakref.ref(mapped))
         return mapped
 
     def _open_archive(self) -> IO[bytes]:
-        return io.BytesIO(self._bytes) if self._bytes else self._open(self._spec["files"][0], True)
+        if self._bytes:
+            return io.BytesIO(self._bytes)
+        return self._open(self._spec["files"][0], self._spec["folder"])
 
-    def _open(self, name: str, is_of_map: bool = False) -> IO[bytes]:
-        folder = (self._spec if is_of_map else self._carried or self._spec)["folder"]
+    def _open(self, name: str, folder: str) -> IO[bytes]:
         path = os.path.join(folder, name)
         try:
             return open(path, "rb")

@@ -323,9 +323,13 @@ def _reduce_member(member: Any) -> Any:
 
 def dumps(value: Any) -> bytes:
     file = io.BytesIO()
+    dump(value, file)
+    return file.getvalue()
+
+
+def dump(value: Any, file: Any) -> None:
     pickler = Pickler(file)
     pickler.dump(value)
     # After a class, the memo refers to the pickler. The garbage collector does not see into it, so
     # the value would never be freed.
     pickler.clear_memo()
-    return file.getvalue()

@@ -188,12 +188,11 @@ class Calls:
         """Sets the function, and the rule for storing its results."""
         if "pickled" in spec:
             from _acme.kernel import notebook
-            from _acme.pickling import pickler
             from _acme.storing import pickled
 
             setting_up = self.reuse.setting_up if self.reuse else contextlib.nullcontext
             self.notebook = notebook.Function(spec, self.streams, setting_up)
-            stored = pickled.Results(results, pickler.dumps, spec.get("rank")).stored
+            stored = pickled.Results(results, spec).stored
         else:
             stored = results.stored
         self._function = self.notebook or source.Function(None, spec)

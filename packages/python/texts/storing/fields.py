@@ -12,6 +12,7 @@ import contextlib
 import dataclasses
 import datetime
 import enum
+import errno
 import itertools
 import numbers
 import os
@@ -33,6 +34,8 @@ NOTES_SIGNATURE = b"acme notes 1\n"
 FRAMES_SIGNATURE = b"acme frames 1\n"
 #: A block's length has 32 bits, and the client reads a pickle in one piece.
 FRAMES_BYTES = 2**29
+#: A pickle of this size is handed over in pieces, each of which Node can make a buffer for.
+HELD_BYTES, PIECE_BYTES = 2**16, 2**30
 #: A dict with more non-string keys than this counts as data, such as a histogram.
 OTHER_KEYS_MAX = 100
 #: How many entries of a result's collections are searched for frames.
@@ -58,10 +61,14 @@ def with_fields(
     except MemoryError:
         raise
     except Exception as error:
+        if isinstance(error, OSError) and error.errno == errno.ENOSPC:
+            raise
         raise TypeError(_unstorable_text(stored, value, error)) from None
     if kind == "pickle":
         has_container = form in ("datasets", "stacked")
-        return kind, _pickle_with_fields(content, value, frame_of if has_container else None)
+        parts = _pickle_with_fields(content, value, frame_of if has_container else None)
+        is_large = has_container and sum(map(len, parts)) >= HELD_BYTES
+        return kind, _pieces(parts) if is_large else b"".join(parts)
     if kind == "typed" and isinstance(value, tuple) and form == "datasets":
         content[0].update(_member_types(value))
     if not isinstance(value, tuple) or form != "datasets" or kind == "typed":
@@ -125,7 +132,18 @@ def _member_types(value: tuple[Any, ...]) -> dict[str, list[str]]:
     return {"columns": columns, "members": [type_of(member) for member in value]}
 
 
-def _pickle_with_fields(pickled: bytes, value: Any, frame_of: Callable[[Any], Any] | None) -> bytes:
+def _pieces(parts: list[Any]) -> list[pickle.PickleBuffer]:
+    """Returns buffers that this process can hold, and write into the result's file itself."""
+    return [
+        pickle.PickleBuffer(memoryview(part)[at : at + PIECE_BYTES])
+        for part in parts
+        for at in range(0, len(part), PIECE_BYTES)
+    ]
+
+
+def _pickle_with_fields(
+    pickled: bytes, value: Any, frame_of: Callable[[Any], Any] | None
+) -> list[Any]:
     """Prepends the fields, notes and frames to a pickle, as bytes that any unpickler discards."""
     blocks = []
     # The user's properties and mappings may raise. Store the result anyway.
@@ -142,12 +160,12 @@ def _pickle_with_fields(pickled: bytes, value: Any, frame_of: Callable[[Any], An
             parts.clear()
             blocks += [(FRAMES_SIGNATURE, block)] if len(block) <= FRAMES_BYTES else []
     if not blocks:
-        return pickled
+        return [pickled]
     dropped: list[bytes] = []
     for signature, block in blocks:
         length = struct.pack("<I", len(signature) + len(block))
         dropped += [pickle.BINBYTES, length, signature, block, pickle.POP]
-    return b"".join([pickled[:2], *dropped, memoryview(pickled)[2:]])
+    return [pickled[:2], *dropped, memoryview(pickled)[2:]]
 
 
 class _Frames:

@@ -16,8 +16,10 @@ import json
 import math
 import numbers
 import sys
-from collections.abc import Callable
 from typing import Any
+
+from _acme.pickling import pickler
+from _acme.storing import returned
 
 #: The maximum size of a recipe, which goes in the journal and an attribute. Results that need a
 #: longer one are pickled.
@@ -26,19 +28,23 @@ RECIPE_BYTES = 16_384
 COLUMNS_MAX = 1500
 #: Floats represent every integer up to this exactly.
 EXACT_INTEGERS = 2**53
+#: A result with a larger array, or with more text in one, is pickled. Node 20 has no larger
+#: buffers, and text would have to pass through it.
+DATASET_BYTES, TEXT_BYTES = 2**32 - 1, 2**27
 #: The most layouts of results that are remembered.
 LAYOUTS_MAX = 256
 
 
 class Results:
-    """Converts results for storage. ``rules`` is the module ``results``, and ``rank`` is a result's
-    number of dimensions if results are stacked.
+    """Converts results for storage. ``rules`` is the module ``results``, and ``spec`` is the
+    worker's ``load`` request.
     """
 
-    def __init__(self, rules: Any, dumps: Callable[[Any], bytes], rank: int | None) -> None:
-        self._dumps = dumps
+    def __init__(self, rules: Any, spec: dict[str, Any]) -> None:
         self._rules = rules
-        self._rank = rank
+        #: A result's number of dimensions, if results are stacked.
+        self._rank: int | None = spec.get("rank")
+        self._folder = spec["pickled"].get("resultsFolder", spec["pickled"]["folder"])
         #: The Python types and the kind of earlier results, by ``_layout_of``.
         self._known: dict[Any, tuple[dict[str, Any], str]] = {}
 
@@ -52,7 +58,9 @@ class Results:
                 return "typed", self._typed_like_earlier(value)
             except self._rules.Unstorable:
                 pass
-        return "value" if form == "bytes" else "pickle", self._dumps(value)
+        if form == "bytes":
+            return "value", returned.pickle_or_path(value, self._folder)
+        return "pickle", pickler.dumps(value)
 
     def _typed_like_earlier(self, value: Any) -> list[Any]:
         """Like ``_typed``, which takes longer than a short call, but once for each layout."""
@@ -127,7 +135,7 @@ class Results:
             except self._rules.Unstorable:
                 if self._rank is None or at == 0:
                     raise
-                datasets.append(numpy.frombuffer(self._dumps(member), "u1"))
+                datasets.append(numpy.frombuffer(pickler.dumps(member), "u1"))
                 references[id(member)] = [at, datasets[at].shape, "pickle"]
         return datasets, references
 
@@ -159,11 +167,15 @@ class Results:
             return numpy.frombuffer(value, "u1")
         dataset = self._rules._dataset(value)
         if isinstance(dataset, numpy.ndarray) and dataset.dtype.kind != "U":
-            return dataset
+            if dataset.nbytes > DATASET_BYTES:
+                raise self._rules.Unstorable
+            # Only an array in this order can be written without passing through Node.
+            return dataset if dataset.flags.c_contiguous else numpy.ascontiguousarray(dataset)
         try:
             texts = numpy.asarray(dataset, dtype=object)
             # HDF5 strings cannot contain NUL or lone surrogates.
-            if texts.size > 0 and b"\0" not in "".join(texts.flat).encode():
+            joined = "".join(texts.flat).encode()
+            if texts.size > 0 and len(joined) <= TEXT_BYTES and b"\0" not in joined:
                 return texts.astype(str)
         except (TypeError, ValueError):
             pass
@@ -176,7 +188,7 @@ def _layout_of(value: Any) -> Any:
     """
     kind = type(value)
     if kind is str:
-        return kind if value.isprintable() else None
+        return kind if len(value) <= RECIPE_BYTES and value.isprintable() else None
     if kind is not tuple and kind is not list:
         return _number_type(value) or _array_type(value)
     if not 0 < len(value) <= COLUMNS_MAX:
@@ -195,8 +207,10 @@ def _number_type(value: Any) -> type | None:
 
 
 def _array_type(value: Any) -> tuple[str, tuple[int, ...]] | None:
-    is_array = type(value) is getattr(sys.modules.get("numpy"), "ndarray", None)
-    return (value.dtype.str, value.shape) if is_array and value.dtype.kind in "biufc" else None
+    if type(value) is not getattr(sys.modules.get("numpy"), "ndarray", None):
+        return None
+    is_plain = value.dtype.kind in "biufc" and value.flags.c_contiguous
+    return (value.dtype.str, value.shape) if is_plain else None
 
 
 def _kind_of(value: Any) -> str:

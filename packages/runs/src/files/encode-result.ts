@@ -110,7 +110,7 @@ export function encodeResult(
 ): EncodedFile[] | Promise<EncodedFile[]> {
   const { layout, dtype, kind, name } = location;
   if (value instanceof PickledResult)
-    return [objectFile(location, payloadFile(name, index, "pickle"), [value.bytes])];
+    return [objectFile(location, payloadFile(name, index, "pickle"), value.parts)];
   const outputs =
     kind === "serialized" ? undefined : storedOutputs(value, { index, layout, dtype, texts: true });
   if (outputs === undefined) {

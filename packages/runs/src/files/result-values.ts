@@ -427,9 +427,9 @@ function conversionProblem({ code, message, fields }: Hdf5Error, dtype: string):
 
 /** A result that only Python can read, as the pickle to write to its file. */
 export class PickledResult {
-  readonly bytes: Uint8Array;
+  readonly parts: readonly Uint8Array[];
 
-  constructor(bytes: Uint8Array) {
-    this.bytes = bytes;
+  constructor(...parts: Uint8Array[]) {
+    this.parts = parts;
   }
 }

@@ -4,6 +4,7 @@ import { crc32 } from "node:zlib";
 import type { WrittenResult } from "../files/result-files.js";
 
 export const recordMagic: Buffer = Buffer.from("ACMP");
+const magicNumber = recordMagic.readUInt32LE();
 
 /** Where the fields of a header begin; all are unsigned and little-endian. */
 const fieldOffsets = {
@@ -72,7 +73,7 @@ export function encodeHead(head: RecordHead, notes: string, runId: string, start
 
 /** Returns the length of header and notes from an unverified header, or undefined if the bytes are not a header. */
 export function headLength(header: Buffer): number | undefined {
-  const hasMagic = header.length === headerBytes && header.indexOf(recordMagic) === 0;
+  const hasMagic = header.length === headerBytes && header.readUInt32LE() === magicNumber;
   return hasMagic ? headerBytes + header.readUInt32LE(fieldOffsets.notes) : undefined;
 }
 

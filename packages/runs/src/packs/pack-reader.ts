@@ -24,17 +24,20 @@ class PackBytes {
   readonly #fd: number;
   #start = 0;
   #block = Buffer.alloc(0);
+  /** Reused, since a new block for each read would keep the garbage collector busy. */
+  #memory = Buffer.allocUnsafe(packLimits.scanBytes);
 
   constructor(fd: number, path: string) {
     this.#fd = fd;
     ({ size: this.size, mtimeMs: this.mtimeMs } = statOpened(fd, path));
   }
 
-  /** Returns fewer than `length` bytes at the end of the file. */
+  /** Returns fewer than `length` bytes at the end of the file. They are valid until the next read. */
   read(at: number, length: number): Buffer {
     if (at < this.#start || at + length > this.#start + this.#block.length) {
-      const block = Buffer.allocUnsafe(Math.max(length, packLimits.scanBytes));
-      this.#block = block.subarray(0, readSync(this.#fd, block, 0, block.length, at));
+      if (length > this.#memory.length) this.#memory = Buffer.allocUnsafe(length);
+      const count = readSync(this.#fd, this.#memory, 0, Math.max(length, packLimits.scanBytes), at);
+      this.#block = this.#memory.subarray(0, count);
       this.#start = at;
     }
     return this.#block.subarray(at - this.#start, at - this.#start + length);

@@ -43,6 +43,7 @@ export class PackListing {
   /** Returns a call's records, the newest first. */
   recordsOf(id: number): readonly PackRecord[] {
     const records = this.#byCall.get(id) ?? [];
+    if (records.length < 2) return records;
     return records.sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs);
   }
 
@@ -75,10 +76,10 @@ export class PackListing {
     const { pack, at, revision } = record;
     if (revision !== entry.revision && revision !== entry.origin?.[0]) return undefined;
     // The header's size and checksum cover all files of a result, so read the notes if there are several.
-    const candidate = entry.apart ? this.resultIn(record) : { ...record, packed: { pack, at } };
-    return candidate?.bytes === entry.bytes && candidate.crc32 === entry.crc32
-      ? candidate.packed
-      : undefined;
+    const written = entry.apart && this.resultIn(record);
+    const candidate = entry.apart ? written : record;
+    if (candidate?.bytes !== entry.bytes || candidate.crc32 !== entry.crc32) return undefined;
+    return written ? written.packed : { pack, at };
   }
 }
 

@@ -68,12 +68,14 @@ export interface CallState {
   readonly broken: BrokenFile | undefined;
 }
 
-/** How thoroughly result files are checked. Their size is always compared with the journal. */
+/** How thoroughly result files are checked. By default their size is compared with the journal. */
 export interface FileChecks {
   /** If set, checksums are verified for files modified since this time, and for all files of a run without fsync. */
   readonly checksSinceMs?: number | undefined;
   /** Accepts unsynced files that the journal does not list. That is safe only while their writers are alive. */
   readonly trustsUnsynced?: boolean;
+  /** For a caller that verifies the files itself, since it reads them anyway. */
+  readonly skipsSizes?: boolean;
 }
 
 type ResultLookup = { readonly result?: StoredResult; readonly broken?: BrokenFile };
@@ -213,6 +215,7 @@ export class RunState {
     if (done === undefined || this.payload.fileOf(id, done.file) !== done.file) return undefined;
     if (this.staging.some(([, listing]) => listing.fileOf(id) !== undefined)) return undefined;
     const result = this.#toStoredResult(done, "payload", this.payload.folder);
+    if (checks.skipsSizes) return { result };
     if (this.#needsChecksum(0, checks)) return this.#readSmall(result);
     // A stale cached size is harmless, because `#find` then checks the file properly.
     const stats = statCached(join(this.payload.folder, done.file));
@@ -324,9 +327,7 @@ export class RunState {
   /** Returns the record's result if it matches the journal entry. */
   #matchingResult(record: PackRecord, done: DoneEntry): StoredResult | undefined {
     const packed = this.packs.placeOf(done, record);
-    if (packed === undefined) return undefined;
-    const result = this.#toStoredResult(done, "payload", this.payload.folder);
-    return { ...result, written: { ...result.written, packed } };
+    return packed && this.#toStoredResult(done, "payload", this.payload.folder, packed);
   }
 
   #describePackRecord(record: PackRecord): StoredResult | undefined {
@@ -431,26 +432,30 @@ export class RunState {
     return (code.findLast((one) => (one.revision ?? 0) <= revision) ?? code[0])?.sha256 ?? "";
   }
 
-  #toStoredResult(entry: DoneEntry, location: StoredResult["place"], folder: string): StoredResult {
+  #toStoredResult(
+    entry: DoneEntry,
+    location: StoredResult["place"],
+    folder: string,
+    packed?: WrittenResult["packed"],
+  ): StoredResult {
     const { file, bytes, crc32, shapes, dtype, apart, names, types, form, t: endedMs } = entry;
     const revision = this.#revisionOf(entry);
     const codeHash = entry.code || this.#codeHashAt(revision);
-    const written: WrittenResult = {
-      file,
-      bytes,
-      crc32,
-      codeHash,
-      ...(shapes && { shapes }),
-      ...(dtype && { dtype }),
-      ...(apart && { apart }),
-      ...(names && { names }),
-      ...(types && { types }),
-      ...(form && { form }),
-    };
+    // Assigned one by one, which is several times quicker than spreading objects.
+    const written: Mutable<WrittenResult> = { file, bytes, crc32, codeHash };
+    if (shapes) written.shapes = shapes;
+    if (dtype) written.dtype = dtype;
+    if (apart) written.apart = apart;
+    if (names) written.names = names;
+    if (types) written.types = types;
+    if (form) written.form = form;
+    if (packed) written.packed = packed;
     const { origin } = entry;
     return { written, revision, origin, codeHash, endedMs, place: location, folder, entry };
   }
 }
+
+type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 type Call = CallEntries & Pick<CallState, "id" | "at">;
 

@@ -6,17 +6,19 @@ import { withPlainNumbers } from "@acme/runtime/values";
 import { objectFiles } from "../container/object-files.js";
 import { NoResultError } from "../errors.js";
 import { type ResultForm, restoredOutput } from "../files/result-form.js";
+import { resultLimits } from "../limits.js";
 import { folderOf, type RunTarget, type WhichRun } from "../records/find-run.js";
 import { lastEarlierRevision } from "../records/migrations/schemas.js";
-import { RunState, type StoredResult } from "../state/run-state.js";
+import { type CallState, RunState, type StoredResult } from "../state/run-state.js";
 import { logReader } from "./call-logs.js";
 import { openTable } from "./open-table.js";
+import { prefetch } from "./prefetch.js";
 import { buildPythonLayout, type PythonLayout } from "./python-layout.js";
 import { readObject } from "./read-serialized.js";
 import {
   headerLine,
   isGuarded,
-  pythonRowLine,
+  pythonRowFormat,
   rowLine,
   type TableFormat,
   tableFormats,
@@ -50,8 +52,8 @@ export interface RunResults<Fields extends object = Record<string, unknown>>
   text(format?: TableFormat, selection?: RowSelection): AsyncIterable<string>;
   /** @internal The columns in which `text()` has so far put an apostrophe before a formula. */
   readonly guardedColumns: ReadonlySet<string>;
-  /** @internal Streams JSON lines for Python, which tell NaN, None and a missing field apart. */
-  pythonLines(): AsyncIterable<string>;
+  /** @internal Streams JSON objects, each with a comma, which tell NaN, None and a missing field apart. */
+  pythonRows(): AsyncIterable<string>;
   /** @internal Describes the origin of the columns and the stacked output, for Python's `to_xarray()`. */
   pythonLayout(): Promise<PythonLayout>;
   /**
@@ -114,8 +116,10 @@ export async function readResults<Fields extends object>(
   type Row = Fields & ResultRow & Omit<CallDetails, keyof Fields>;
   checkOptions(["name"], which);
   const storedRun = await findRunToRead(folderOf(target), which);
-  const openedTable = await openTable(await RunState.load(storedRun, { streams: true }));
-  const { state, table, warnings } = openedTable;
+  const streams = (storedRun.run.count ?? Number.POSITIVE_INFINITY) > resultLimits.callsKept;
+  const state = await RunState.load(storedRun, { streams });
+  const openedTable = await openTable(state, streams ? undefined : await state.calls());
+  const { table, warnings } = openedTable;
   const { columns } = table;
   const guardedColumns = new Set<string>();
   const readLog = logReader(storedRun);
@@ -154,16 +158,17 @@ export async function readResults<Fields extends object>(
       await parts.note("table");
       yield* streamText(table, format, selection, guardedColumns);
     },
-    async *pythonLines() {
+    async *pythonRows() {
       await parts.note("table");
-      for await (const batch of table.read({ isExact: true })) {
-        yield batch.map((cells) => pythonRowLine(columns, cells)).join("");
-      }
+      const textOf = pythonRowFormat(columns);
+      for await (const batch of table.read({ isExact: true })) yield `${batch.map(textOf).join()},`;
     },
     pythonLayout: () => buildPythonLayout(openedTable),
     async value<T>(call: number) {
       await parts.note(`call ${call}`);
-      return (await readValue(state, table, call)) as T;
+      const finished = await finishedCall(state, requirePosition(state, call));
+      const content = (await prefetch([finished])).get(finished.result);
+      return (await valueOfCall(state, table, finished, content)) as T;
     },
     async log(call) {
       await parts.note(`log ${call}`);
@@ -196,19 +201,31 @@ async function* streamText(
   }
 }
 
-/** @throws NoResultError, SerializedFileError */
-export async function readValue(state: RunState, table: TableRows, id: number): Promise<unknown> {
-  const call = await finishedCall(state, requirePosition(state, id));
+/**
+ * @param content - the verified bytes of the result's main file
+ * @throws NoResultError, SerializedFileError
+ */
+export async function valueOfCall(
+  state: RunState,
+  table: TableRows,
+  call: CallState,
+  content: Buffer | undefined,
+): Promise<unknown> {
   const { written, folder } = call.result as StoredResult;
   const names = [...arrayShapes(written).keys()];
   const form = written.form ?? impliedForm(state, table, call.result as StoredResult);
   const outputs = new Map<string, unknown>();
   try {
-    for (const [name, array] of names.length > 0 ? await readCallArrays(state, call, names) : []) {
+    const arrays = names.length > 0 ? await readCallArrays(state, call, names, content) : [];
+    for (const [name, array] of arrays) {
       outputs.set(name, restoredOutput(array, Number(name.slice("result_".length)), form));
     }
   } catch (error) {
-    throw new NoResultError(id, `${(error as Error).message}: run verify() for details`, error);
+    throw new NoResultError(
+      call.id,
+      `${(error as Error).message}: run verify() for details`,
+      error,
+    );
   }
   for (const file of objectFiles(folder, written)) {
     outputs.set(file.output ?? "result_0", await readObject(file));

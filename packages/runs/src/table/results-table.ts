@@ -24,14 +24,22 @@ export function rowLine(
   return `{${fields.join(",")}}\n`;
 }
 
-/** A line for Python's `json` module, which also reads NaN. Cells that are undefined are left out. */
-export function pythonRowLine(columns: readonly string[], cells: readonly unknown[]): string {
-  const fields = cells.flatMap((cell, k) =>
-    cell === undefined
-      ? []
-      : `${JSON.stringify(columns[k])}:${Number.isNaN(cell) ? "NaN" : jsonText(cell)}`,
-  );
-  return `{${fields.join(",")}}\n`;
+/** Formats rows for Python's `json` module, which also reads NaN. Cells that are undefined are left out. */
+export function pythonRowFormat(columns: readonly string[]): (cells: readonly unknown[]) => string {
+  const keys = columns.map((name) => `${JSON.stringify(name)}:`);
+  return (cells) => {
+    let fields = "";
+    for (let k = 0; k < cells.length; k++) {
+      const cell = cells[k];
+      if (cell !== undefined) fields += `${fields && ","}${keys[k]}${pythonCell(cell)}`;
+    }
+    return `{${fields}}`;
+  };
+}
+
+function pythonCell(cell: unknown): string {
+  if (cell === null || Number.isFinite(cell) || Number.isNaN(cell)) return String(cell);
+  return typeof cell === "string" ? JSON.stringify(cell) : jsonText(cell);
 }
 
 function cellText(cell: unknown): string {

@@ -18,7 +18,7 @@ import { type CallState, RunState, type StoredResult } from "../state/run-state.
 import { detailColumns } from "./call-columns.js";
 import { logReader } from "./call-logs.js";
 import { openTable } from "./open-table.js";
-import { pythonRowLine } from "./results-table.js";
+import { pythonRowFormat } from "./results-table.js";
 import { arrayShapes, positionOf, readCallArrays } from "./stored-calls.js";
 import type { TableRows } from "./table-rows.js";
 
@@ -149,10 +149,11 @@ async function hashTable(table: TableRows): Promise<string> {
   const content = createHash("sha256").update(
     JSON.stringify(columns.slice(0, -detailColumns.length)),
   );
+  const textOf = pythonRowFormat(columns);
   for await (const batch of table.read({ isExact: true })) {
     for (const cells of batch) {
       const warnings = cells.at(-1) as string | null;
-      content.update(pythonRowLine(columns, cells.slice(0, hashedCount)) + (warnings ?? ""));
+      content.update(`${textOf(cells.slice(0, hashedCount))}\n${warnings ?? ""}`);
     }
   }
   return shortened(content.digest("hex"));

@@ -1,6 +1,13 @@
 // Reads the results of individual calls, from their files or from the container if it has replaced them.
 
-import { type NDArray, readDataset } from "@acme/hdf5";
+import {
+  arrayOfBytes,
+  type DatasetSummary,
+  type Dtype,
+  type NDArray,
+  readDataset,
+  SmallFiles,
+} from "@acme/hdf5";
 import { callName } from "@acme/runtime/text";
 import { NoResultError } from "../errors.js";
 import type { WrittenResult } from "../files/result-files.js";
@@ -37,13 +44,16 @@ export function positionOf({ storedRun, count }: RunState, id: number): number |
   return Number.isInteger(at) && at >= 0 && at < count ? at : undefined;
 }
 
+/** The usual name is a constant, which need not be built and hashed for each result. */
+const outputName = (k: number): string => (k === 0 ? "result_0" : `result_${k}`);
+
 /** Returns the shapes of a result's array outputs, by name. */
 export function arrayShapes({ shapes = [], apart }: WrittenResult): Map<string, readonly number[]> {
   if (shapes.length === 0) return new Map();
+  if (apart === undefined) return new Map(shapes.map((shape, k) => [outputName(k), shape]));
   const separateFiles = separateOutputs(apart);
-  const outputNames = Array.from(
-    { length: shapes.length + (apart?.length ?? 0) },
-    (_, k) => `result_${k}`,
+  const outputNames = Array.from({ length: shapes.length + (apart?.length ?? 0) }, (_, k) =>
+    outputName(k),
   );
   const names = outputNames.filter((name) => !Object.hasOwn(separateFiles, name));
   return new Map(names.map((name, k) => [name, shapes[k] as readonly number[]]));
@@ -54,10 +64,48 @@ export interface ResultPlace extends Pick<CallState, "id" | "at"> {
   readonly result: Pick<StoredResult, "written" | "folder" | "place"> | undefined;
 }
 
+const smallFiles = new SmallFiles();
+
+/**
+ * Returns the datasets in the verified bytes of a result's file, or undefined unless it has that many, and each
+ * has its elements in one range.
+ */
+export function plainDatasetsIn(
+  content: Buffer,
+  count: number,
+): readonly DatasetSummary[] | undefined {
+  const datasets = smallFiles.datasetsIn(content);
+  return datasets.length === count && datasets.every(isPlain) ? datasets : undefined;
+}
+
+const isPlain = ({ name, contiguous, dtype, textType }: DatasetSummary, k: number): boolean =>
+  name === outputName(k) && contiguous !== undefined && (dtype ?? textType) !== undefined;
+
+export function elementsIn(content: Buffer, { contiguous }: DatasetSummary): Buffer {
+  const { at = 0, bytes = 0 } = contiguous ?? {};
+  return content.subarray(at, at + bytes);
+}
+
+/** Like `readCallArrays`, for the verified bytes of a file. Returns undefined as `plainDatasetsIn` does. */
+export function arraysIn(
+  content: Buffer,
+  { shapes = [] }: WrittenResult,
+  names: readonly string[],
+): Map<string, NDArray> | undefined {
+  const arrays = new Map<string, NDArray>();
+  for (const one of plainDatasetsIn(content, shapes.length) ?? []) {
+    if (!names.includes(one.name)) continue;
+    // A copy is aligned, and does not keep the other files in memory.
+    const bytes = new Uint8Array(elementsIn(content, one));
+    arrays.set(one.name, arrayOfBytes(bytes, (one.dtype ?? one.textType) as Dtype, [...one.shape]));
+  }
+  return arrays.size === names.length ? arrays : undefined;
+}
+
 /**
  * Reads the named arrays of a finished call.
  *
- * @param content - the bytes of its file, if they have been read already
+ * @param content - the verified bytes of its file, if they have been read already
  * @throws Error if its file is missing or damaged, or the container has been replaced
  */
 export async function readCallArrays(
@@ -67,6 +115,8 @@ export async function readCallArrays(
   content?: Buffer,
 ): Promise<Map<string, NDArray>> {
   const stored = result as StoredResult;
+  const inMemory = content && arraysIn(content, stored.written, names);
+  if (inMemory) return inMemory;
   const containerResults = stored.place === "container" ? await state.held() : undefined;
   const arrays = await (containerResults
     ? containerResults.arraysAt(at as number, names)

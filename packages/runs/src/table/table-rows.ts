@@ -24,7 +24,7 @@ import {
   type TableField,
 } from "./result-fields.js";
 import type { ResultRow } from "./row-types.js";
-import { arrayShapes, readCallArrays } from "./stored-calls.js";
+import { arrayShapes, arraysIn, readCallArrays } from "./stored-calls.js";
 
 /** The kinds of values that one field has had in any call. */
 interface FieldKinds {
@@ -43,13 +43,19 @@ interface FieldKinds {
   blank: boolean;
 }
 
+/** Like `fieldKey`, but quick for the usual path of one name. */
+function keyOf(path: readonly string[]): string {
+  const name = path[0];
+  return path.length === 1 && name !== undefined && name[0] !== "[" ? name : fieldKey(path);
+}
+
 /** Collects the fields of all calls, by key. */
 class FieldSurvey {
   readonly seen = new Map<string, FieldKinds>();
   hasTooMany = false;
 
   record(path: readonly string[], ...fields: Exclude<keyof FieldKinds, "path">[]): void {
-    const key = fieldKey(path);
+    const key = keyOf(path);
     if (!this.seen.has(key) && this.seen.size >= resultLimits.fields) {
       this.hasTooMany = true;
       return;
@@ -106,7 +112,7 @@ export class TableRows {
   largestFirstOutput = 0;
   readonly #state: RunState;
   readonly #inputsAt: InputFields;
-  /** The index of each field's column, by its `fieldKey`. Column 0 is `call`. */
+  /** The index of each field's column, by `keyOf` its path. Column 0 is `call`. */
   #inputColumnIndexes: ColumnIndexes = new Map();
   #resultColumnIndexes: ColumnIndexes = new Map();
 
@@ -135,9 +141,7 @@ export class TableRows {
     const inputs = new FieldSurvey();
     const results = new FieldSurvey();
     for await (const batch of table.#batches()) {
-      const contents = await prefetch(
-        batch.flatMap(({ result }) => (result && isObject(result) ? result : [])),
-      );
+      const contents = await prefetch(batch.filter(({ result }) => result && isObject(result)));
       for (const { at, result } of batch) {
         for (const { path, isExtra } of inputsAt(at as number))
           inputs.record(path, isExtra ? "extra" : "regular");
@@ -158,9 +162,9 @@ export class TableRows {
       .filter((field) => !resultColumnFields.includes(field))
       .map(({ name }) => name);
     table.partlyShown = resultColumnFields.filter(({ blank }) => blank).map(({ name }) => name);
-    table.#inputColumnIndexes = new Map(inputPaths.map((path, k) => [fieldKey(path), 1 + k]));
+    table.#inputColumnIndexes = new Map(inputPaths.map((path, k) => [keyOf(path), 1 + k]));
     table.#resultColumnIndexes = new Map(
-      resultColumnFields.map(({ path }, k) => [fieldKey(path), 1 + inputPaths.length + k]),
+      resultColumnFields.map(({ path }, k) => [keyOf(path), 1 + inputPaths.length + k]),
     );
     const resultNames = resultColumnFields.map(({ name }) => name);
     const isExtra = [...inputs.seen.values(), ...resultColumnFields].map(
@@ -184,7 +188,7 @@ export class TableRows {
     const shapes = arrayShapes(result.written);
     const size = sizeOf(shapes.get("result_0") ?? [0]);
     this.largestFirstOutput = Math.max(this.largestFirstOutput, size);
-    for (const [name, output, element] of outputColumns(result.written)) {
+    for (const [name, output, element] of outputColumns(result.written, shapes)) {
       const isScalar = element !== undefined || sizeOf(shapes.get(output) ?? []) === 1;
       survey.record([name], isScalar ? "scalar" : "array", "regular");
     }
@@ -218,11 +222,12 @@ export class TableRows {
   #cachedFieldsAt(at: number): TableField[] | undefined {
     const cached = this.#cached.get(at);
     const isNeeded = (one: CachedField) =>
-      "isOmitted" in one && this.#resultColumnIndexes.has(fieldKey(one.path));
+      "isOmitted" in one && this.#resultColumnIndexes.has(keyOf(one.path));
     return cached?.some(isNeeded) ? undefined : cached?.filter((one) => "value" in one);
   }
 
   #objectFields({ folder, written }: StoredResult, content?: Buffer): TableField[] {
+    if (written.shapes !== undefined && written.apart === undefined) return [];
     return objectFiles(folder, written, content).flatMap((file) => resultFields(readFields(file)));
   }
 
@@ -249,7 +254,7 @@ export class TableRows {
 
   /** Whether an output has one element in every call. */
   isSingle(output: string): boolean {
-    return this.#resultColumnIndexes.has(fieldKey([output]));
+    return this.#resultColumnIndexes.has(keyOf([output]));
   }
 
   async *#batches(): AsyncGenerator<CallState[]> {
@@ -273,102 +278,124 @@ export class TableRows {
   async *read({ isExact = false } = {}): AsyncGenerator<unknown[][]> {
     for await (const batch of this.#batches()) {
       const rows: unknown[][] = [];
-      const contents = await prefetch(batch.flatMap((call) => this.#resultToRead(call) ?? []));
+      const contents = await prefetch(batch.filter((call) => this.#needsFile(call)));
       for (const call of batch) {
-        rows.push(await this.#buildRow(call, isExact, call.result && contents.get(call.result)));
+        const row = this.#buildRow(call, isExact, contents.get(call.result));
+        rows.push(Array.isArray(row) ? row : await row);
       }
       yield rows;
     }
   }
 
-  /** Returns a call's result if its row is likely to need the file. */
-  #resultToRead({ at, result }: CallState): StoredResult | undefined {
-    return this.#resultColumnIndexes.size > 0 && !this.#cached.has(at as number)
-      ? result
-      : undefined;
+  /** Whether a call's row is likely to need its file. */
+  #needsFile({ at }: CallState): boolean {
+    return this.#resultColumnIndexes.size > 0 && !this.#cached.has(at as number);
   }
 
-  async #buildRow(call: CallState, isExact: boolean, content?: Buffer): Promise<unknown[]> {
-    const { at, id, failure, result, broken } = call;
-    const cells = new Array<unknown>(this.#statusIndex).fill(isExact ? undefined : null);
-    const fillCells = (fields: readonly TableField[], columnIndexes: ColumnIndexes) => {
-      for (const field of fields) {
-        const index = columnIndexes.get(fieldKey(field.path));
-        if (index !== undefined) cells[index] = toCell(isExact ? exactValue(field) : field.value);
-      }
-    };
-    cells[0] = id;
-    fillCells(this.#inputsAt(at as number), this.#inputColumnIndexes);
-    const finishRow = (status: ResultRow["status"], error: string | null = null) => [
-      ...cells,
-      ...callCells(this.#state.storedRun.run, call, status, error),
-    ];
+  /** Returns no promise if the result is in memory, since that would cost more than the row. */
+  #buildRow(call: CallState, isExact: boolean, content?: Buffer): unknown[] | Promise<unknown[]> {
+    const { failure, result, broken } = call;
     if (result === undefined) {
-      if (failure !== undefined) return finishRow("failed", failure.error);
-      return finishRow(
-        "missing",
-        broken ? "its file cannot be read: it is truncated or damaged" : null,
-      );
+      if (failure !== undefined) return this.#row(call, isExact, "failed", failure.error);
+      const problem = broken ? "its file cannot be read: it is truncated or damaged" : null;
+      return this.#row(call, isExact, "missing", problem);
     }
+    const columns = outputColumns(result.written).filter(([name]) => this.isSingle(name));
+    const outputs = [...new Set(columns.map(([, output]) => output))];
+    const finish = (arrays: ReadonlyMap<string, NDArray>) => {
+      const fields = [
+        ...columns.map((column) => arrayField(result.written, column, arrays)),
+        ...(this.#cachedFieldsAt(call.at as number) ?? this.#objectFields(result, content)),
+      ];
+      return this.#doneRow(call, isExact, fields);
+    };
+    const recover = (error: unknown) => this.#unreadableRow(call, isExact, error);
     try {
-      const arrayFields = await this.#arrayFields(call, result.written, content);
-      const objectFields =
-        this.#cachedFieldsAt(at as number) ?? this.#objectFields(result, content);
-      const fields = [...arrayFields, ...objectFields];
-      const visibleFields = fields.filter((field) => !hasNoCell(field));
-      // A call that has returned None has no fields.
-      fillCells(
-        fields.length > 0 ? visibleFields : [{ path: ["result_0"], value: null }],
-        this.#resultColumnIndexes,
-      );
-      return finishRow("done");
+      const arrays =
+        outputs.length === 0 ? noArrays : content && arraysIn(content, result.written, outputs);
+      if (arrays !== undefined) return finish(arrays);
     } catch (error) {
-      // If the file is damaged, the container may still have a good copy. The time -1 forces a checksum.
-      const [verifiedCall] = await this.#state.callsAt([at as number], { checksSinceMs: -1 });
-      if (verifiedCall?.result?.place === "container" && result.place !== "container") {
-        return this.#buildRow(verifiedCall, isExact);
-      }
-      const { path } = error as NodeJS.ErrnoException;
-      const { packed, file } = result.written;
-      const isDeleted = isGone(error) && path?.endsWith(packed?.pack ?? file);
-      if (!isDeleted && !(result.place === "container" && !isGone(error))) {
-        return finishRow("missing", `its file cannot be read: ${(error as Error).message}`);
-      }
-      throw new NoResultError(id, "the folder has changed while it was read: try again", error);
+      return recover(error);
     }
+    return readCallArrays(this.#state, call, outputs, content).then(finish).catch(recover);
   }
 
-  async #arrayFields(
-    call: CallState,
-    result: WrittenResult,
-    content?: Buffer,
-  ): Promise<TableField[]> {
-    const columns = outputColumns(result).filter(([name]) => this.isSingle(name));
-    if (columns.length === 0) return [];
-    const outputs = new Set(columns.map(([, output]) => output));
-    const arrays = await readCallArrays(this.#state, call, [...outputs], content);
-    return columns.map(([name, output, element]) => {
-      const outputArray = arrays.get(output) as NDArray;
-      if (element === undefined) {
-        const isFloat = result.types !== undefined && outputArray.dtype.startsWith("float");
-        return { path: [name], value: onlyElement(outputArray) ?? outputArray.data, isFloat };
-      }
-      const width = outputArray.dtype.startsWith("complex") ? 2 : 1;
-      const data = outputArray.data.slice(element * width, (element + 1) * width);
-      const value = onlyElement({ ...outputArray, data }) ?? data;
-      const type = result.types?.members?.[element];
-      return type === undefined ? { path: [name], value } : memberField([name], value, type);
-    });
+  /** Returns a row without results. */
+  #row(call: CallState, isExact: boolean, status: ResultRow["status"], error: string | null) {
+    const cells = new Array<unknown>(this.#statusIndex).fill(isExact ? undefined : null);
+    cells[0] = call.id;
+    fillCells(cells, this.#inputsAt(call.at as number), this.#inputColumnIndexes, isExact);
+    cells.push(...callCells(this.#state.storedRun.run, call, status, error));
+    return cells;
+  }
+
+  #doneRow(call: CallState, isExact: boolean, fields: readonly TableField[]): unknown[] {
+    const cells = this.#row(call, isExact, "done", null);
+    // A call that has returned None has no fields.
+    const shown =
+      fields.length > 0
+        ? fields.filter((field) => !hasNoCell(field))
+        : [{ path: ["result_0"], value: null }];
+    fillCells(cells, shown, this.#resultColumnIndexes, isExact);
+    return cells;
+  }
+
+  async #unreadableRow(call: CallState, isExact: boolean, error: unknown): Promise<unknown[]> {
+    const result = call.result as StoredResult;
+    // If the file is damaged, the container may still have a good copy. The time -1 forces a checksum.
+    const [verifiedCall] = await this.#state.callsAt([call.at as number], { checksSinceMs: -1 });
+    if (verifiedCall?.result?.place === "container" && result.place !== "container") {
+      return this.#buildRow(verifiedCall, isExact);
+    }
+    const { path, message } = error as NodeJS.ErrnoException;
+    const { packed, file } = result.written;
+    const isDeleted = isGone(error) && path?.endsWith(packed?.pack ?? file);
+    if (!isDeleted && !(result.place === "container" && !isGone(error))) {
+      return this.#row(call, isExact, "missing", `its file cannot be read: ${message}`);
+    }
+    throw new NoResultError(call.id, "the folder has changed while it was read: try again", error);
   }
 }
 
+const noArrays: ReadonlyMap<string, NDArray> = new Map();
+
+function fillCells(
+  cells: unknown[],
+  fields: readonly TableField[],
+  columnIndexes: ColumnIndexes,
+  isExact: boolean,
+): void {
+  for (const field of fields) {
+    const index = columnIndexes.get(keyOf(field.path));
+    if (index !== undefined) cells[index] = toCell(isExact ? exactValue(field) : field.value);
+  }
+}
+
+function arrayField(
+  { types }: WrittenResult,
+  [name, output, element]: OutputColumn,
+  arrays: ReadonlyMap<string, NDArray>,
+): TableField {
+  const outputArray = arrays.get(output) as NDArray;
+  if (element === undefined) {
+    const isFloat = types !== undefined && outputArray.dtype.startsWith("float");
+    return { path: [name], value: onlyElement(outputArray) ?? outputArray.data, isFloat };
+  }
+  const width = outputArray.dtype.startsWith("complex") ? 2 : 1;
+  const data = outputArray.data.slice(element * width, (element + 1) * width);
+  const value = onlyElement({ ...outputArray, data }) ?? data;
+  const type = types?.members?.[element];
+  return type === undefined ? { path: [name], value } : memberField([name], value, type);
+}
+
+type OutputColumn = [column: string, output: string, element?: number];
+
 /** Returns one column per dataset. A named tuple's datasets also get columns under their member names. */
-function outputColumns(
-  result: WrittenResult,
-): [column: string, output: string, element?: number][] {
+function outputColumns(result: WrittenResult, shapes = arrayShapes(result)): OutputColumn[] {
   const columns = result.types?.columns;
   if (columns !== undefined) return columns.map((name, element) => [name, "result_0", element]);
-  const outputs = [...arrayShapes(result).keys()];
+  const outputs = [...shapes.keys()];
+  if (result.names === undefined) return outputs.map((output) => [output, output]);
   const namedColumns = outputs.flatMap((output, k): [string, string][] => {
     const name = result.names?.[k];
     return name === undefined ? [] : [[name, output]];

@@ -9,6 +9,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+import pickle
 import sys
 import types
 from collections.abc import Callable, Iterable
@@ -16,7 +17,7 @@ from typing import Any, NamedTuple
 
 import numpy
 
-from _acme.kernel.archive import linked_entry
+from _acme.kernel.archive import BUNDLE_SUFFIX, linked_entry
 from acme_js._arguments import Calls
 from acme_js._fingerprints._digests import joined
 from acme_js._pickling._archive_stores import MemoryArchive
@@ -84,6 +85,8 @@ class Batch:
         #: The time and size of each module file of the user's. A reload changes no fingerprint.
         self.stamps = {name: _stamp(path) for name, path in modules.files.items()}
         self.context = self._context()
+        #: What calls carry for each layer: entries, and the names of files.
+        self._carried: dict[str, tuple[dict[str, bytes], list[str]]] = {}
 
     def _context(self) -> str:
         """A digest of all that a map gives its processes besides functions and arguments."""
@@ -98,7 +101,8 @@ class Batch:
         digest.update(repr(state).encode(errors="replace"))
         return digest.hexdigest()
 
-    def call(self, at: int, origin: Origin, is_stored: bool) -> PickledCall:
+    def call(self, at: int, origin: Origin, is_stored: bool, sent_bytes: int) -> PickledCall:
+        """``sent_bytes`` is the size from which a layer goes into a file instead of being sent."""
         references = {
             name: values[0 if self.calls.columns[name].is_shared else at]
             for name, values in self.pickled.references.items()
@@ -106,7 +110,13 @@ class Batch:
         stored = [one[1:] for one in references.values() if one[0] == "#"]
         own = {k: one for k, one in references.items() if not self.calls.columns[k].is_shared}
         layers = ["shared", *stored, linked_entry(own)]
-        entries, files = self._entries_of(filter(self.archive.entries.__contains__, layers))
+        entries: dict[str, bytes] = {}
+        files: list[str] = []
+        for layer in filter(self.archive.entries.__contains__, layers):
+            if layer not in self._carried:
+                self._carried[layer] = self._bundled(*self._entries_of([layer]), sent_bytes)
+            entries.update(self._carried[layer][0])
+            files += self._carried[layer][1]
         if self.archive.entries["sources"] != origin.sources:
             entries["sources"] = self.archive.entries["sources"]
         if not is_stored:
@@ -120,6 +130,17 @@ class Batch:
         if function:
             labels["acme_function"] = f"{self.name} #{function[:6]}"
         return PickledCall(joined([function, *values, *order]), labels, references, entries, files)
+
+    def _bundled(
+        self, entries: dict[str, bytes], files: list[str], sent_bytes: int
+    ) -> tuple[dict[str, bytes], list[str]]:
+        """Replaces large entries by the name of a file, which becomes one of the large buffers."""
+        if sum(map(len, entries.values())) < sent_bytes:
+            return entries, files
+        data = pickle.dumps(entries, 5)
+        name = hashlib.sha256(data).hexdigest()[:32] + BUNDLE_SUFFIX
+        self.archive.buffers[name] = memoryview(data)
+        return {name: b""}, [*files, name]
 
     def _entries_of(self, layers: Iterable[str]) -> tuple[dict[str, bytes], list[str]]:
         """Returns those entries with their small buffers, and the names of their large ones."""

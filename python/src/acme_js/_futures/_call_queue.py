@@ -12,7 +12,7 @@ import collections
 import contextlib
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import BrokenExecutor, Future
 from typing import Any, NamedTuple
 
@@ -25,6 +25,8 @@ from acme_js._serve._connection import Event
 AHEAD_MS, AHEAD_MAX = 100, 2000
 #: A call's duration is estimated as the longest of this many recent ones.
 DURATIONS = 5
+#: A request takes no further call once its entries have this size.
+REQUEST_BYTES = 2**24
 
 
 class Call(NamedTuple):
@@ -150,7 +152,8 @@ class CallQueue:
                     dropped.append(call)
             # Sending under the lock keeps the calls in order, and before a later interrupt.
             for number, calls in by_map.items():
-                self._tell({**_request(calls), "map": number, "round": self._round})
+                for part in _parts_of(calls):
+                    self._tell({**_request(part), "map": number, "round": self._round})
         for call in dropped:
             self._complete(call, {"event": "stopped"}, Values())
 
@@ -181,6 +184,16 @@ class CallQueue:
             if self.open[call.map] == 0:
                 del self.open[call.map]
                 self._changed.notify_all()
+
+
+def _parts_of(calls: list[Call]) -> Iterator[list[Call]]:
+    """Splits calls into requests, since Node cannot read a line of any length."""
+    start = size = 0
+    for end, call in enumerate(calls, 1):
+        size += sum(map(len, call.pickled.entries.values()))
+        if size >= REQUEST_BYTES or end == len(calls):
+            yield calls[start:end]
+            start, size = end, 0
 
 
 def _request(calls: list[Call]) -> dict[str, Any]:

@@ -10,9 +10,11 @@ from __future__ import annotations
 import binascii
 import collections
 import contextlib
+import functools
 import gc
 import itertools
 import os
+import shutil
 import sys
 import threading
 from collections.abc import Callable, Iterator
@@ -27,6 +29,7 @@ from acme_js._futures._batch import Batch, Origin, PickledCall
 from acme_js._futures._buffer_files import BufferFiles
 from acme_js._futures._call_queue import Call, CallQueue
 from acme_js._options import for_node, initializer_of, new_seed
+from acme_js._pickling._archive_stores import MemoryArchive
 from acme_js._pickling._objects import PickledMap
 from acme_js._serve._channel import Channel
 
@@ -34,6 +37,9 @@ from acme_js._serve._channel import Channel
 MAPS_MAX = 100
 #: The most random generators that are remembered as used.
 GENERATORS_MAX = 1000
+#: Pickles of this size reach the workers through files. The workers of a cluster on other
+#: machines may not see those, so they are sent all that fits into a message.
+SENT_BYTES, SENT_TO_CLUSTER_BYTES = 2**20, 2**26
 
 
 class _Map(NamedTuple):
@@ -75,6 +81,8 @@ class GrowingMaps:
         self._warnings: set[str] = set()
         self._ending = contextlib.ExitStack()
         self._channel: Channel | None = None
+        #: Whether the workers are those of a cluster that other machines may have joined.
+        self._has_remote_cluster = False
         self._buffers = BufferFiles(lambda: self._place(isTemporary=True)["objects"])
         self._queue = CallQueue(
             self._options,
@@ -102,7 +110,10 @@ class GrowingMaps:
                 self._warnings.add(text)
                 warn(text)
             growing, is_stored = self._map_for(batch), bool(self._folder)
-            pickled = [batch.call(at, growing.origin, is_stored) for at in range(calls.count)]
+            pickled = [
+                batch.call(at, growing.origin, is_stored, self._sent_bytes)
+                for at in range(calls.count)
+            ]
             self._buffers.hold([x for one in pickled for x in one.files], batch.archive.buffers)
             added = [self._numbered(growing, one, batch) for one in pickled]
             self._queue.add(added)
@@ -139,6 +150,8 @@ class GrowingMaps:
             connection = self._ending.enter_context(connected("compute", self._options))
             display = self._ending.enter_context(self._display)
             connection.begin()
+            address = str(connection.cluster or self._options.get("client") or "")
+            self._has_remote_cluster = bool(address) and "://127.0.0.1:" not in address
             self._channel = Channel(connection, display, self._queue.on_events)
         return self._channel
 
@@ -184,11 +197,37 @@ class GrowingMaps:
             files = archive.write(place["objects"], options.get("fsync", True))
             where = {"folder": place["objects"], "files": files}
         else:
-            self._buffers.hold(list(archive.buffers), archive.buffers)
-            text = binascii.b2a_base64(archive.zipped(), newline=False).decode()
-            where = {"folder": self._buffers.folder, "files": [], "archive": text}
+            where = self._hand_over(archive)
         request = batch.request(name, where)
         return self._connect().ask({"op": "grow", "map": request, "options": options})[0]
+
+    def _hand_over(self, archive: MemoryArchive) -> dict[str, Any]:
+        """Makes the archive of a map that stores nothing available to workers, and locates it."""
+        zipped, name = archive.zipped(), f"{os.urandom(16).hex()}.zip"
+        where: dict[str, Any] = {"files": [name]}
+        if len(zipped) >= self._sent_bytes:
+            archive.buffers[name] = memoryview(zipped)
+        else:
+            where = {"files": [], "archive": binascii.b2a_base64(zipped, newline=False).decode()}
+        self._buffers.hold(list(archive.buffers), archive.buffers)
+        return {**where, "folder": self._buffers.folder, "resultsFolder": self._results_folder}
+
+    @property
+    def _sent_bytes(self) -> int:
+        return SENT_TO_CLUSTER_BYTES if self._has_remote_cluster else SENT_BYTES
+
+    @functools.cached_property
+    def _results_folder(self) -> str:
+        """Where workers leave large results. One that cannot write there sends them instead.
+
+        It exists before any is known to be large, so it is in the working directory, where the
+        program would see it, only if workers may be on other machines.
+        """
+        may_use_jobs = any(map(shutil.which, ("sbatch", "qsub")))
+        is_local = self._options.get("local") or not (self._has_remote_cluster or may_use_jobs)
+        with contextlib.suppress(AcmeError):
+            return str(self._place(isTemporary=True, isLocal=is_local)["objects"])
+        return ""
 
     def _numbered(self, growing: _Map, pickled: PickledCall, batch: Batch) -> Call:
         repeat = number = next(self._ids)

@@ -5,17 +5,24 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-import numpy
-
-from acme_js._results._values import Values
 from acme_js._serve._connection import Event
 
 
-def values_of(events: list[Event], count: int) -> list[Any]:
-    """Returns the results in the order of the inputs, with None for a call that has none."""
-    reader = Values()
-    found = {event["position"]: reader.of(event) for event in events}
-    return [found.get(at) for at in range(count)]
+class Collected:
+    """The results in the order of the inputs, with None for a call that has none."""
+
+    def __init__(self, count: int) -> None:
+        self.values: list[Any] = [None] * count
+        self._reader: Any = None
+
+    def add(self, event: Event) -> None:
+        """Reads a result as it arrives, so that the files of large ones do not pile up."""
+        if self._reader is None:
+            # Only now, since NumPy is to be imported while Node starts.
+            from acme_js._results._values import Values
+
+            self._reader = Values()
+        self.values[event["position"]] = self._reader.of(event)
 
 
 def stacked(values: list[Any], shape: Sequence[int | None], dtype: Any) -> Any:
@@ -23,6 +30,8 @@ def stacked(values: list[Any], shape: Sequence[int | None], dtype: Any) -> Any:
 
     If the calls have further outputs, it returns a list of that array and all of these.
     """
+    import numpy
+
     array = numpy.empty([len(values) if size is None else size for size in shape], dtype)
     slots = numpy.moveaxis(array, list(shape).index(None), 0)
     others: list[Any] = []

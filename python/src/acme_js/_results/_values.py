@@ -1,8 +1,8 @@
 """Rebuilds a call's result from the data that ``acme serve`` has read.
 
 ``Values.of`` decodes a result, and ``exception_in`` a failed call's exception. A result comes as a
-pickle. If it also has a "recipe", the pickle holds only its arrays, and the recipe is a second
-pickle that restores the original Python types from them.
+pickle. Or it comes as datasets with a "recipe", a pickle that restores the original Python types
+from them. ``docs/reference/serve.md`` describes both.
 """
 
 from __future__ import annotations
@@ -12,17 +12,20 @@ import contextlib
 import functools
 import io
 import json
+import os
 import pickle
 import sys
 from collections.abc import Sequence
-from typing import Any
+from typing import IO, Any
 
 import numpy
 
+from _acme.storing.returned import IN_FILE
 from acme_js._errors import AcmeError
 from acme_js._fingerprints._fingerprint import Fingerprints
 from acme_js._migrations import _fingerprint_0_3
 from acme_js._pickling._archive import sent_classes
+from acme_js._results._value_files import handed_over, stored_parts
 
 _PYTHON_TYPES = {kind.__name__: kind for kind in (bool, int, float, complex, str)}
 
@@ -39,12 +42,58 @@ class Values:
         return _fingerprint_0_3.Fingerprints()
 
     def of(self, event: dict[str, Any]) -> Any:
+        recipe, parts = event.get("recipe"), event["parts"]
+        if "file" in event:
+            parts = stored_parts(event["file"], is_pickle=recipe is None)
+        if recipe is None:
+            return self._unpickled(parts[0])
+        datasets = list(map(_dataset, parts, event["dtypes"]))
+        data, whole = _read_recipe(recipe)
+        if whole is not None and whole[2] != "pickle":
+            return _rebuilt(datasets[whole[0]].reshape(whole[1]), whole[2])
+        return _Unpickler(io.BytesIO(data), self, event["isTrusted"], datasets).load()
+
+    def _unpickled(self, data: bytes) -> Any:
         # This pickle is safe: acme either created it, or sent it only because the run is trusted.
-        value = _Unpickler(event["pickle"], self, is_trusted=True).load()
-        if event.get("recipe") is None:
-            return value
-        recipe = binascii.a2b_base64(event["recipe"])
-        return _Unpickler(recipe, self, event["isTrusted"], datasets=value).load()
+        if not data.startswith(IN_FILE):
+            return _Unpickler(io.BytesIO(data), self, is_trusted=True).load()
+        with handed_over(os.fsdecode(bytes(data[len(IN_FILE) :]))) as file:
+            return _Unpickler(file, self, is_trusted=True).load()
+
+
+def _dataset(data: Any, dtype: str) -> Any:
+    """Returns a flat array that can be changed."""
+    if dtype == "str":
+        return numpy.array(bytes(data).decode().split("\0")[:-1], str)
+    if dtype[0] == "S":
+        return numpy.array([one.decode() for one in numpy.frombuffer(data, dtype).tolist()], str)
+    return numpy.frombuffer(bytearray(data) if type(data) is bytes else data, dtype)
+
+
+@functools.lru_cache
+def _read_recipe(text: str) -> tuple[bytes, Any]:
+    """Returns the pickle, and its reference if it has nothing else, as for a number or an array."""
+    data = binascii.a2b_base64(text)
+    with contextlib.suppress(Exception):
+        whole = _ReferenceFinder(io.BytesIO(data)).load()
+        if type(whole) is _Whole:
+            return data, _reference(whole)
+    return data, None
+
+
+class _Whole(str):
+    """A reference that was not resolved."""
+
+
+class _ReferenceFinder(pickle.Unpickler):
+    def persistent_load(self, reference: str) -> _Whole:
+        return _Whole(reference)
+
+    def find_class(self, module: str, name: str) -> Any:
+        raise pickle.UnpicklingError
+
+
+_reference = functools.lru_cache(json.loads)
 
 
 class _RemoteTraceback(Exception):
@@ -55,7 +104,7 @@ def exception_in(encoded: str | None) -> BaseException | None:
     """Returns a call's own exception. A crash leaves none, and some cannot be unpickled."""
     with contextlib.suppress(Exception):
         error: BaseException
-        error, text = Values().of({"pickle": binascii.a2b_base64(encoded or "")})
+        error, text = Values().of({"parts": [binascii.a2b_base64(encoded or "")]})
         BaseException.__setattr__(error, "__cause__", _RemoteTraceback(f"\n{text.rstrip()}"))
         return error
     return None
@@ -65,19 +114,19 @@ class _Unpickler(pickle.Unpickler):
     """Resolves a recipe's references to ``datasets``, and reuses the notebook's own classes."""
 
     def __init__(
-        self, data: bytes, values: Values, is_trusted: bool, datasets: Sequence[Any] = ()
+        self, file: IO[bytes], values: Values, is_trusted: bool, datasets: Sequence[Any] = ()
     ) -> None:
-        super().__init__(io.BytesIO(data))
+        super().__init__(file)
         self._values = values
         self._is_trusted = is_trusted
         self._datasets = datasets
         self._own: list[type] = []
 
     def persistent_load(self, reference: str) -> Any:
-        at, shape, description = json.loads(reference)
-        array = numpy.asarray(self._datasets[at]).reshape(shape)
+        at, shape, description = _reference(reference)
+        array = self._datasets[at].reshape(shape)
         if description == "pickle":
-            return _Unpickler(array.tobytes(), self._values, self._is_trusted).load()
+            return _Unpickler(io.BytesIO(array.tobytes()), self._values, self._is_trusted).load()
         return _rebuilt(array, description)
 
     def find_class(self, module: str, name: str) -> Any:

@@ -44,8 +44,8 @@ class Rows:
         self._columns: dict[str, list[Any]] = {}
 
     def add(self, event: dict[str, Any]) -> None:
-        for line in filter(None, event["text"].split("\n")):
-            for name, cell in json.loads(line).items():
+        for row in json.loads(f"[{event['text'][:-1]}]"):
+            for name, cell in row.items():
                 self.column(name).append(cell)
             self.count += 1
 

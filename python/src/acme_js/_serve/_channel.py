@@ -6,7 +6,6 @@ results also arrive between requests.
 
 from __future__ import annotations
 
-import binascii
 import queue
 import threading
 from collections.abc import Callable
@@ -32,7 +31,6 @@ class Channel:
         self._lock = threading.Lock()
         self._answers: dict[int, Future[Event]] = {}
         self._events: queue.SimpleQueue[list[Event] | None] = queue.SimpleQueue()
-        self._pieces: list[bytes] = []
         self._last_id = 0
         self._error: AcmeError | None = None
         self._passer = threading.Thread(target=self._pass_on, args=[on_events], daemon=True)
@@ -80,12 +78,7 @@ class Channel:
         """Returns whether more lines will come."""
         events, goes_on = [], True
         for line in lines:
-            if line.get("event") == "bytes":
-                self._pieces.append(binascii.a2b_base64(line["base64"]))
-            elif line.get("event") == "value":
-                events.append({**line, "pickle": b"".join(self._pieces)})
-                self._pieces.clear()
-            elif "event" in line:
+            if "event" in line:
                 events.append(line)
             elif "id" in line:
                 with self._lock:

@@ -27,7 +27,7 @@ from acme_js._display import Display, with_log_as_text
 from acme_js._errors import AcmeError, MapError
 from acme_js._node import acme_command, inherited_variables
 
-PROTOCOL = 1
+PROTOCOL = 2
 POLL_SECONDS = 0.1
 READ_BYTES = 2**20
 #: How long to wait for the process to cancel its jobs. It then continues in the background.
@@ -75,7 +75,10 @@ class Connection:
         self._shown_bytes = 0
         #: Log records from before this time are not shown.
         self._log_start_ms = 0
-        self._unread = b""
+        #: The pieces of a line whose end has not come yet.
+        self._unread: list[bytes] = []
+        #: The beginnings of long parts of results, by position and part.
+        self._pieces: dict[tuple[int, int], bytearray] = {}
         self._requests = self._answered = 0
         #: Held by the thread using the connection, so that a map's requests are not interleaved.
         self.in_use = threading.Lock()
@@ -156,16 +159,13 @@ class Connection:
         self, request: dict[str, Any], display: Display, on_event: Callable[[Event], None] | None
     ) -> Event:
         number = self.send(request)
-        pieces: list[bytes] = []
+        self._pieces.clear()
         while True:
             for line in self.read(display):
                 if line.get("id") == number:
                     return line
-                if line.get("event") == "bytes":
-                    pieces.append(binascii.a2b_base64(line["base64"]))
-                elif "event" in line and on_event is not None:
-                    on_event({**line, "pickle": b"".join(pieces)})
-                    pieces.clear()
+                if "event" in line and on_event is not None:
+                    on_event(line)
 
     def read(self, display: Display) -> list[Event]:
         """Returns the answers and events that come within a moment, and shows the messages."""
@@ -173,15 +173,13 @@ class Connection:
         with selectors.DefaultSelector() as selector:
             selector.register(self._answers, selectors.EVENT_READ)
             data = self._answers.read(READ_BYTES) if selector.select(POLL_SECONDS) else None
-        *lines, self._unread = (self._unread + (data or b"")).split(b"\n")
-        events = []
-        for line in lines:
-            # An interrupt may have lost a part of a line.
-            with contextlib.suppress(ValueError):
-                events.append(json.loads(line))
+        events = _parsed(self._whole_lines(data or b""))
         # Show progress first, so that the closing messages of a map come below its bar.
         for event in events:
-            if event.get("event") == "progress":
+            kind = event.get("event")
+            if kind == "value" or kind == "bytes":
+                self._decode_parts(event)
+            elif kind == "progress":
                 display.update(event)
             elif event.get("id") == self._requests:
                 self.cluster, self._answered = event["cluster"], self._requests
@@ -195,7 +193,38 @@ class Connection:
             code = self._process.wait()
             message = f"the acme process has ended unexpectedly ({code}); finished results are kept"
             raise AcmeError(f"{message}: run the map again to resume it", "SERVE_ENDED")
-        return [event for event in events if event.get("event") != "progress"]
+        return [event for event in events if event.get("event") not in ("progress", "bytes")]
+
+    def _whole_lines(self, data: bytes) -> list[bytes]:
+        *lines, rest = data.split(b"\n")
+        if lines:
+            lines[0], self._unread = b"".join([*self._unread, lines[0]]), []
+        if rest:
+            self._unread.append(rest)
+        return lines
+
+    def _decode_parts(self, event: Event) -> None:
+        """Gives a ``value`` event its parts as bytes, with what ``bytes`` events have brought."""
+        position = event["position"]
+        if event["event"] == "bytes":
+            start = self._pieces.setdefault((position, event["part"]), bytearray())
+            start += binascii.a2b_base64(event["base64"])
+            return
+        parts = event["parts"] = list(map(binascii.a2b_base64, event["parts"]))
+        for number in range(len(parts)) if self._pieces else ():
+            if start := self._pieces.pop((position, number), bytearray()):
+                start += parts[number]
+                parts[number] = start
+
+
+def _parsed(lines: list[bytes]) -> list[Event]:
+    """Parses all lines at once, which is several times quicker than each alone."""
+    try:
+        events: list[Event] = json.loads(b"[%b]" % b",".join(lines))
+    except ValueError:
+        # An interrupt may have lost a part of a line.
+        return [event for line in lines for event in _parsed([line])] if len(lines) > 1 else []
+    return [event for event in events if type(event) is dict]
 
 
 def _command_line() -> list[str]:

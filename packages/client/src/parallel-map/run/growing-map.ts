@@ -1,7 +1,7 @@
 // A growing map gets its calls one by one while it runs, as from Python's `Executor`. `GrowingMap.submit` answers a
 // call at once if the run folder already has its result, and otherwise passes it to the running map. Workers start
 // only when the first call has to be computed.
-import type { SubmittedCall } from "@acme/protocol";
+import type { SubmittedCall, ValueData } from "@acme/protocol";
 import { deferred } from "@acme/runtime";
 import type { Client } from "../../client.js";
 import type { SharedCluster } from "../dispatch/shared-cluster.js";
@@ -18,8 +18,7 @@ import { MapRun } from "./map-run.js";
 export type SubmittedOutcome = { readonly id: number } & (
   | { readonly failure: MapFailure }
   | {
-      readonly pickle: Uint8Array;
-      readonly recipe?: string | undefined;
+      readonly data: ValueData;
       /** Absent for a result of an earlier session. */
       readonly durationMs?: number | undefined;
     }
@@ -114,7 +113,7 @@ export class GrowingMap implements Growth {
     this.#source.add(missing);
     if (missing.length > 0) this.#needsWorkers.resolve(true);
     for (const [id, position] of found)
-      await this.#parts.onOutcome({ id, ...(await this.#read(position)) });
+      await this.#parts.onOutcome({ id, data: await this.#read(position) });
   }
 
   async #reportOutcomes(run: MapRun<unknown, Output>): Promise<void> {
@@ -123,15 +122,14 @@ export class GrowingMap implements Growth {
       this.#ids.delete(call.index);
       if (call.status === "failed") await this.#parts.onOutcome({ id, failure: call });
       else {
-        const result =
-          "value" in call ? { pickle: call.value as Uint8Array } : await this.#read(call.index);
-        await this.#parts.onOutcome({ id, ...result, durationMs: call.durationMs });
+        const data =
+          "value" in call ? { parts: [call.value as Uint8Array] } : await this.#read(call.index);
+        await this.#parts.onOutcome({ id, data, durationMs: call.durationMs });
       }
     }
   }
 
-  async #read(position: number) {
-    const { recipe, pickle } = (this.#stored as StoredCalls).read(position);
-    return { recipe, pickle: await pickle() };
+  #read(position: number): ValueData | Promise<ValueData> {
+    return (this.#stored as StoredCalls).read(position).read();
   }
 }

@@ -3,7 +3,7 @@
 // without a run folder gets a temporary folder instead.
 
 import { mkdir, mkdtemp } from "node:fs/promises";
-import { homedir } from "node:os";
+import { homedir, tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import type { PlaceRequest } from "@acme/protocol";
 import {
@@ -56,7 +56,7 @@ export interface ObjectsFolder {
 /** @internal @throws OutputFolderError, RunFolderLinkError, RunInUseError, RunDetachedError */
 export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsFolder> {
   const { outputDir, cleanupThresholdDays, isTemporary } = request;
-  if (isTemporary) return makeTemporaryFolder();
+  if (isTemporary) return makeTemporaryFolder(request.isLocal ? tmpdir() : ".");
   const notes = outputDir ? [] : await removeOldRunFolders(cleanupThresholdDays, "python");
   for (const note of notes) standardError.write(`acme: ${note}\n`);
   const folder = await makeRunFolder(outputDir);
@@ -76,9 +76,10 @@ export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsF
   return { folder, name, objects: paths.objects, release };
 }
 
-async function makeTemporaryFolder(): Promise<ObjectsFolder> {
-  // Avoid /tmp, which workers on other nodes cannot see.
-  const objects = await mkdtemp(resolve(prefix)).catch(() => mkdtemp(join(homedir(), prefix)));
+async function makeTemporaryFolder(parent: string): Promise<ObjectsFolder> {
+  const objects = await mkdtemp(resolve(parent, prefix)).catch(() =>
+    mkdtemp(join(homedir(), prefix)),
+  );
   const owner = await OwnerToken.claim(objects).catch(async (error: unknown) => {
     await cleanUp(objects);
     throw error;
@@ -103,10 +104,12 @@ async function removeTemporaryFolder(folder: string): Promise<void> {
  * array memory-mapped.
  */
 async function removeLeftovers(parent: string): Promise<void> {
+  const isPublic = parent === resolve(tmpdir());
   for (const name of await namesIn(parent).catch(() => [])) {
     const folder = join(parent, name);
     const stats = name.startsWith(prefix) ? tryLstat(folder) : undefined;
-    if (!stats?.isDirectory()) continue;
+    // Another user could replace their folder by a link while it is emptied.
+    if (!stats?.isDirectory() || (isPublic && stats.uid !== process.getuid?.())) continue;
     if (await isAbandoned(folder, silentOwnerMs).catch(() => false))
       await removeTemporaryFolder(folder);
     else if (Date.now() - stats.mtimeMs > leftoverAgeMs) await cleanUpIfEmpty(folder);

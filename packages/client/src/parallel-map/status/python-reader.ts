@@ -1,7 +1,7 @@
 // Serves the results of runs to Python, one request at a time. Caches the last run while it is unchanged,
 // and refuses reads that would execute another user's code.
 
-import { ArgumentError } from "@acme/protocol";
+import { ArgumentError, type ValueData } from "@acme/protocol";
 import {
   findRunToRead,
   NoRunError,
@@ -29,6 +29,12 @@ interface ResultsSelector extends WhichRun {
   readonly version?: string | undefined;
 }
 
+interface ReadValue {
+  readonly position: number;
+  readonly isTrusted: boolean;
+  readonly data: ValueData;
+}
+
 /** @internal */
 export class PythonReader {
   #cachedRun: OpenedRun | undefined;
@@ -36,10 +42,12 @@ export class PythonReader {
   /**
    * Returns a token that identifies the run's current function and inputs.
    *
-   * @throws NoRunError
+   * @throws NoRunError, also if `which` names another version
    */
-  async version({ folder, name }: ResultsSelector): Promise<string> {
-    return versionToken(await findRunToRead(folder, { name }));
+  async version(which: ResultsSelector): Promise<string> {
+    const storedRun = await findRunToRead(which.folder, { name: which.name });
+    requireVersion(storedRun, which);
+    return versionToken(storedRun);
   }
 
   /**
@@ -54,57 +62,68 @@ export class PythonReader {
   }
 
   /**
-   * Yields results, and ends before the first that cannot be read. The run is opened once for all of them,
-   * since the records of a run that is still going change with every call.
+   * Yields results in groups, and ends before the first that cannot be read. The run is opened once for all of
+   * them, since the records of a run that is still going change with every call.
    *
    * @throws for the first position only: NoRunError, NoResultError, OtherUsersRunError; ArgumentError if
    *   there is no such position
    */
-  async *read(which: ResultsSelector, positions: Iterable<number>) {
+  async *read(which: ResultsSelector, positions: readonly number[]): AsyncGenerator<ReadValue[]> {
     let openedRun = await this.#open(which);
-    let isFirst = true;
-    for (const position of positions) {
-      const value = await this.#readOne(which, openedRun, position).catch(async () => {
-        if (!isFirst) return undefined;
+    for (let count = 0; count < positions.length; ) {
+      const rest = positions.slice(count);
+      const values = await this.#readSome(which, openedRun, rest).catch(async () => {
+        if (count > 0) return [];
         // Drop the cache, since a worker may store the result before the journal changes.
         this.#cachedRun = undefined;
         openedRun = await this.#open(which);
-        return this.#readOne(which, openedRun, position);
+        return this.#readSome(which, openedRun, rest);
       });
-      if (value === undefined) return;
-      isFirst = false;
-      yield { position, ...value };
+      if (values.length === 0) return;
+      count += values.length;
+      yield values;
     }
   }
 
-  async #readOne(which: ResultsSelector, { values, author }: OpenedRun, position: number) {
-    if (!Number.isInteger(position) || position < 0 || position >= values.count) {
+  /** Reads the first of the positions, and those after it that are quick to read. */
+  async #readSome(which: ResultsSelector, { values, author }: OpenedRun, positions: number[]) {
+    const isInRun = (at: number) => Number.isInteger(at) && at >= 0 && at < values.count;
+    const [first = -1, ...others] = positions;
+    if (!isInRun(first)) {
       throw new ArgumentError(
-        `the run has ${pluralize(values.count, "call")}, and none at position ${position}`,
+        `the run has ${pluralize(values.count, "call")}, and none at position ${first}`,
       );
     }
-    await values.parts.note(`position ${position}`);
-    const { executes, recipe, pickle } = await values.at(position);
-    const owner = which.trust ? undefined : (author ?? findOtherOwner([executes ?? []].flat()));
-    if (owner !== undefined && executes !== undefined) {
-      const reason =
-        "reading this result executes their code; if you trust them, open it with trust=True";
-      throw new OtherUsersRunError(which.folder, owner, reason);
+    const owners = new Map<string, string | undefined>();
+    const ownerOf = (file: string) => {
+      if (!owners.has(file)) owners.set(file, findOtherOwner([file]));
+      return owners.get(file);
+    };
+    const read: ReadValue[] = [];
+    try {
+      for (const result of await values.leading([first, ...others.filter(isInRun)])) {
+        const { executes } = result;
+        const owner = which.trust ? undefined : (author ?? (executes && ownerOf(executes)));
+        if (owner !== undefined && executes !== undefined) {
+          const reason =
+            "reading this result executes their code; if you trust them, open it with trust=True";
+          throw new OtherUsersRunError(which.folder, owner, reason);
+        }
+        const data = result.read();
+        const position = positions[read.length] as number;
+        const isTrusted = owner === undefined;
+        read.push({ position, isTrusted, data: "parts" in data ? data : await data });
+      }
+    } catch (error) {
+      if (read.length === 0) throw error;
     }
-    return { pickle: await pickle(), recipe, isTrusted: owner === undefined };
+    return read;
   }
 
   async #open(which: ResultsSelector): Promise<OpenedRun> {
     const openedRun = await this.#load(which);
-    const { storedRun } = openedRun;
-    const { sha256 = "", stored = sha256 } = storedRun.run.code.at(-1) ?? {};
-    const tokens = [versionToken(storedRun), contentToken(stored, storedRun.run.inputs.sha256)];
-    if (which.version === undefined || tokens.includes(which.version)) return openedRun;
-    throw new NoRunError(
-      which.folder,
-      "another map has since updated this folder with its own function or inputs: use that map or " +
-        "open_run(), or compute this one again with update=True",
-    );
+    requireVersion(openedRun.storedRun, which);
+    return openedRun;
   }
 
   async #load({ folder, name }: ResultsSelector): Promise<OpenedRun> {
@@ -118,6 +137,17 @@ export class PythonReader {
     this.#cachedRun = { storedRun, stamp, values, author: findOtherAuthor(storedRun) };
     return this.#cachedRun;
   }
+}
+
+function requireVersion(storedRun: StoredRun, { folder, version }: ResultsSelector): void {
+  const { sha256 = "", stored = sha256 } = storedRun.run.code.at(-1) ?? {};
+  const tokens = [versionToken(storedRun), contentToken(stored, storedRun.run.inputs.sha256)];
+  if (version === undefined || tokens.includes(version)) return;
+  throw new NoRunError(
+    folder,
+    "another map has since updated this folder with its own function or inputs: use that map or " +
+      "open_run(), or compute this one again with update=True",
+  );
 }
 
 const versionToken = ({ run }: StoredRun): string =>
