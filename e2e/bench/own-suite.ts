@@ -16,10 +16,11 @@ export interface OwnSuite {
 
 /** The paragraphs of the section. @throws Error if the record lacks a figure, or mixes runs */
 export function sectionOf({ name, workloads, paragraphs }: OwnSuite, sections: Sections): string[] {
-  if (!workloads.some((workload) => sections.has(workload))) {
+  const measured = workloads.filter((workload) => sections.has(workload));
+  if (measured.length === 0) {
     return [`\`pnpm bench ${name}\` measures these figures and enters them here.`];
   }
-  const { machine, date, versions } = originOf(sections, name, workloads);
+  const { machine, date, versions } = originOf(sections, name, measured);
   return [`Measured on ${date} on ${machine}, with ${versions}.`, ...paragraphs(sections)];
 }
 

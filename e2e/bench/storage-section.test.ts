@@ -17,6 +17,8 @@ const figures: Result["figures"] = {
   "returned (s)": { dask: spread(2), floor: spread(7) },
   "on disk (s)": { dask: spread(5), floor: spread(7) },
   "from the shell (s)": { acme: spread(2), dask: spread(6), joblib: spread(3), node: spread(1) },
+  "list (s)": { acme: spread(0.1), joblib: spread(1) },
+  "table (s)": { acme: spread(0.2), joblib: spread(1) },
   "CPU time (s)": { acme: spread(6), floor: spread(4) },
   "first map (s)": { acme: spread(2), joblib: spread(1) },
   "later map (s)": { acme: spread(0.2), dask: spread(0.3), joblib: spread(0.01) },
@@ -38,6 +40,7 @@ it("computes each ratio against the matching figure of the peer", () => {
 it("shows each everyday map with its ratio", () => {
   const text = sectionOf(everydaySuite, record).join("\n").replace(/ +/g, " ");
   expect(text).toContain("a later map of 8 calls | 0.2 s | ACME | 0.3 s | 1.50× |");
+  expect(text).toContain("`table()` of 10,000 | 0.2 s | joblib with `Memory` | 1 s | 5.00× |");
   expect(text).toContain("from the shell | 2 s | ACME | 6 s | 3.00× |");
   expect(text).toContain("1 GB (CPU time) | 6 s | into a file | 4 s | 0.67× |");
 });

@@ -37,11 +37,24 @@ const [first, later] = ["first map (s)", "later map (s)"];
 const laterMap = "Python, a later map of 8 calls";
 const laterFits = "8 scikit-learn fits in a loop";
 
+const reading = (what: string, workload: string, figure: string): Comparison => [
+  what,
+  workload,
+  figure,
+  [joblib[0], "joblib", figure],
+];
+
 const everyday: readonly Comparison[] = [
   ["`acme --version`", "version", fromShell, ["`node -e 0`", "node", fromShell]],
   ["Python, one call from the shell", "one-call", fromShell, joblib],
   ["Python, 10,000 tiny results, `--pack`", "storage-packed", fromShell, joblib],
+  ["the same by default", "storage-files", fromShell, joblib],
+  reading("`list(results)` of 10,000", "read-files", "list (s)"),
+  reading("the same, packed", "read-packed", "list (s)"),
+  reading("`table()` of 10,000", "read-files", "table (s)"),
+  reading("the same, packed", "read-packed", "table (s)"),
   ["Python, the first map of 8 calls", "small-maps", first, [joblib[0], "joblib", first]],
+  ["the same with scikit-learn", "small-fits", first, [joblib[0], "joblib", first]],
   [laterMap, "small-maps", later, [joblib[0], "joblib", later]],
   [laterMap, "small-maps", later, ["ACME", "dask", later]],
   [laterFits, "small-fits", later, ["ACME", "dask", later]],
@@ -61,7 +74,9 @@ const everyday: readonly Comparison[] = [
 ];
 
 function rowsOf(sections: Sections, comparisons: readonly Comparison[]): string[][] {
-  return comparisons.map(([what, workload, figure, [label, system, itsFigure]]) => {
+  // A record may be older than a workload.
+  const measured = comparisons.filter(([, workload]) => sections.has(workload));
+  return measured.map(([what, workload, figure, [label, system, itsFigure]]) => {
     const ours = measuredMedian(sections, workload, figure);
     const theirs = measuredMedian(sections, workload, itsFigure, system);
     return [

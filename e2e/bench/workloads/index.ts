@@ -17,6 +17,7 @@ import { programs } from "./programs.js";
 import { pythonOverheads, pythonPrograms } from "./python.js";
 import { quality } from "./quality.js";
 import { queue } from "./queue.js";
+import { reading } from "./reading.js";
 import { rerun } from "./rerun.js";
 import { pythonResults, results } from "./results.js";
 import { requests, userCode } from "./single-process.js";
@@ -31,7 +32,7 @@ const byTopic: Readonly<Record<string, readonly Workload[]>> = {
   "python-programs": pythonPrograms,
   "user-code": [userCode],
   requests: [requests],
-  everyday: [...smallMaps, ...smallResults, printing],
+  everyday: [...smallMaps, ...smallResults, ...reading, printing],
   storage: [largeResults],
   notebook,
   joblib: [gridSearch],

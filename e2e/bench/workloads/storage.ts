@@ -83,6 +83,16 @@ export const smallResults: readonly Workload[] = [
     run: (repetition) => fromShell(repetition, 500),
   },
   {
+    name: "storage-files",
+    measures:
+      `10,000 ${tinyCalls}, each with its own file, from the shell command to its exit. ` +
+      '"joblib" is its Parallel with Memory',
+    others: ["joblib"],
+    environment: "functions",
+    insecure: true,
+    run: (repetition) => fromShell(repetition, 10_000),
+  },
+  {
     name: "storage-packed",
     measures:
       `10,000 ${tinyCalls}, with --pack, from the shell command to its exit. ` +
