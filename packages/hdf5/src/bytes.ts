@@ -81,8 +81,8 @@ export class ByteWriter {
   }
 
   /** Returns a view of the bytes written so far. Later writes may reallocate the buffer, leaving the view stale. */
-  finish(): Uint8Array {
-    return this.#bytes.subarray(0, this.#length);
+  finish(start = 0): Uint8Array {
+    return this.#bytes.subarray(start, this.#length);
   }
 
   #reserve(count: number): void {

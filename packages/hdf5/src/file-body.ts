@@ -54,8 +54,7 @@ export class FileBody {
     if (this.#pending.length > PENDING_BYTES) this.#flush();
     this.#pending.bytes(bytes);
     this.#end += bytes.length;
-    const pendingBytes = this.#pending.finish() as Buffer;
-    return { address, copy: pendingBytes.subarray(pendingBytes.length - bytes.length) };
+    return { address, copy: this.#pending.finish(this.#pending.length - bytes.length) as Buffer };
   }
 
   /**
@@ -111,7 +110,7 @@ export class FileBody {
   /** Pads until the end address modulo `unit` equals `remainder`. */
   #padTo(unit: number, remainder: number): void {
     const padding = (unit + remainder - (this.#end % unit)) % unit;
-    this.#pending.zeros(padding);
+    if (padding > 0) this.#pending.zeros(padding);
     this.#end += padding;
   }
 

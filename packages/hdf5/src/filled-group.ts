@@ -66,6 +66,9 @@ function writeValue(bytes: Buffer, location: ValueLocation, value: NonNullable<F
   if (Array.isArray(value) && typeof value[0] !== "string") {
     if (8 * value.length !== location.bytes) throw sizeError(8 * value.length, location);
     for (let k = 0; k < value.length; k++) bytes.writeDoubleLE(value[k], address + 8 * k);
+  } else if (value instanceof Uint32Array && value.byteLength === location.bytes) {
+    // Asking a small typed array for its buffer makes V8 allocate one.
+    for (let k = 0; k < value.length; k++) bytes.writeUInt32LE(value[k] as number, address + 4 * k);
   } else if (!ArrayBuffer.isView(value)) {
     const texts = value as readonly string[];
     bytes.set(encodeFixedText(texts, `S${location.bytes / Math.max(1, texts.length)}`), address);

@@ -14,13 +14,12 @@ function lastWord(bytes: Uint8Array, at: number, end: number): number {
   return value;
 }
 
-/** The 32-bit checksum of `bytes`, unsigned. */
-export function lookup3(bytes: Uint8Array): number {
-  const end = bytes.length;
-  let a = (0xdeadbeef + end) | 0;
+/** The 32-bit checksum of `bytes`, or of a range of them, unsigned. */
+export function lookup3(bytes: Uint8Array, start = 0, end = bytes.length): number {
+  let a = (0xdeadbeef + end - start) | 0;
   let b = a;
   let c = a;
-  let at = 0;
+  let at = start;
   // Read single bytes, because creating a 32-bit view takes longer than hashing a short name.
   for (; end - at > 12; at += 12) {
     a = (a + word(bytes, at)) | 0;

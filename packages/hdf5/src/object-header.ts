@@ -40,7 +40,7 @@ const CHECKSUM_BYTES = 4;
 /** Recomputes the checksum of a modified header. */
 export function updateHeaderChecksum(file: Buffer, { address, bytes }: HeaderLocation): void {
   const end = address + bytes - CHECKSUM_BYTES;
-  file.writeUInt32LE(lookup3(file.subarray(address, end)), end);
+  file.writeUInt32LE(lookup3(file, address, end), end);
 }
 
 /**

@@ -132,6 +132,7 @@ export {
 } from "./records/find-run.js";
 export {
   type CallMetadata,
+  type DoneEntry,
   entryIn,
   type FailedEntry,
   Journal,

@@ -70,8 +70,12 @@ export const storageLimits = Object.freeze({
   callsOnDisk: 10_000_000,
   /** Maximum links that the container gets before their files exist. A million links take half a minute. */
   linksAhead: 100_000,
-  /** A new run gets its first container after this long, so a short map writes only the final one. */
+  /**
+   * A new run gets its first container after this long, so a short map writes only the final one. Each link adds to
+   * the wait, so that writing them takes a small share of the map's time.
+   */
   firstContainerMs: 1_000,
+  firstContainerMsPerLink: 0.5,
   /** The number of run folders in one place at which the user is notified. */
   runFolderWarning: 20,
   /** Names tried for a new run folder or temporary file. */

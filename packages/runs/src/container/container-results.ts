@@ -25,6 +25,7 @@ import {
   textWidth,
 } from "@acme/hdf5";
 import { isGone, systemErrorCode } from "@acme/runtime/files";
+import { getOrInsert } from "@acme/runtime/values";
 import { type CallList, taskIdAt } from "../core/match-calls.js";
 import type { WrittenResult } from "../files/result-files.js";
 import { separateOutputs } from "../files/result-names.js";
@@ -162,7 +163,9 @@ class CallGroupBuilder {
   /** Returns a call's group, or undefined if the stacked array already holds its whole result. */
   buildMember(index: number, result: DiskResult): Member | Promise<Member> | undefined {
     const firstOutput = this.#content.layout === null ? 0 : 1;
-    const arrays = firstOutput === 0 ? result.arrays : result.arrays.slice(firstOutput);
+    const own =
+      firstOutput === 0 ? result : { ...result, arrays: result.arrays.slice(firstOutput) };
+    const { arrays } = own;
     if (firstOutput > 0 && arrays.length === 0 && result.apart === undefined) return undefined;
     const cached = arrays.map((array) => array.cached);
     if (
@@ -170,35 +173,32 @@ class CallGroupBuilder {
       cached.includes(undefined) ||
       result.apart !== undefined
     ) {
-      return this.#buildWithoutPattern(index, { ...result, arrays });
+      return this.#buildWithoutPattern(index, own);
     }
-    return this.#buildFromPattern(
-      index,
-      { ...result, arrays },
-      cached as readonly CachedElements[],
-    );
+    return this.#buildFromPattern(index, own, cached as readonly CachedElements[]);
   }
 
   #buildFromPattern(index: number, result: DiskResult, arrays: readonly CachedElements[]): Member {
-    let key = `${result.host} ${result.codeHash}`;
-    for (const { dtype, shape } of arrays) key += ` ${dtype}[${shape}]`;
-    let pattern = this.#patterns.get(key);
-    if (pattern === undefined) {
-      const members = result.arrays.map((array): [string, Member] => [
-        array.name,
-        array.copy() as Member,
-      ]);
-      pattern = group({ members: new Map(members), attributes: this.#attributes(index, result) });
-      this.#patterns.set(key, pattern);
-    }
+    const pattern = this.#patternOf(index, result, arrays);
     const values: FilledValue[] = arrays.map((array) => array.values);
     // Write the 64-bit id as two 32-bit halves, which is faster than using a `BigInt64Array`.
     const id = taskIdAt(this.#content.calls, index);
-    const taskId = Uint32Array.of(id % 2 ** 32, Math.floor(id / 2 ** 32));
+    const taskId = new Uint32Array([id % 2 ** 32, Math.floor(id / 2 ** 32)]);
     // The order is that of `#attributes`. `host`, `run_id` and `code_hash` keep the pattern's values.
-    values.push(taskId, undefined, undefined, undefined);
-    values.push(...inputValues(this.#inputs, index));
+    values.push(taskId, undefined, undefined, undefined, ...inputValues(this.#inputs, index));
     return filledGroup(pattern, values);
+  }
+
+  #patternOf(index: number, result: DiskResult, arrays: readonly CachedElements[]): GroupNode {
+    let key = `${result.host} ${result.codeHash}`;
+    for (const { dtype, shape } of arrays) {
+      key += ` ${dtype}`;
+      for (const size of shape) key += `,${size}`;
+    }
+    return getOrInsert(this.#patterns, key, () => {
+      const members = result.arrays.map((array) => [array.name, array.copy() as Member] as const);
+      return group({ members: new Map(members), attributes: this.#attributes(index, result) });
+    });
   }
 
   async #buildWithoutPattern(index: number, result: DiskResult): Promise<Member> {
@@ -311,7 +311,10 @@ function smallResult({ small, shapes, codeHash }: WrittenResult): DiskResult {
   const { host, arrays } = small as NonNullable<WrittenResult["small"]>;
   const memoryArrays = arrays.map((one, k) => {
     const shape = shapes?.[k] ?? [];
-    return new MemoryArray(`result_${k}`, { shape, ...one }, () => restoreSmallArray(one, shape));
+    const { dtype, values } = one;
+    return new MemoryArray(`result_${k}`, { shape, dtype, values }, () =>
+      restoreSmallArray(one, shape),
+    );
   });
   return { host, codeHash, arrays: memoryArrays };
 }
@@ -334,6 +337,9 @@ class MemoryArray implements ResultArray {
 
   get cached(): CachedElements {
     const { dtype, shape, values } = this.#small;
+    // A report has each 64-bit integer as two halves, which are its bytes already.
+    if (dtype.endsWith("int64") && Array.isArray(values))
+      return { dtype, shape, values: new Uint32Array(values) };
     const isPlain = dtype === "float64" || textWidth(dtype) !== undefined;
     return {
       dtype,

@@ -216,8 +216,8 @@ async function containerTree(
     const data = BigInt64Array.from(lengths, BigInt);
     members.set("result_0_lengths", dataset(data, { dimensions }));
   }
-  const completed = Uint8Array.from(results, (result, i) =>
-    Number(result !== undefined && !lost.has(i) && !fields?.lost.has(i)),
+  const completed = new Uint8Array(results.length).map((_, i) =>
+    Number(results[i] !== undefined && !lost.has(i) && !fields?.lost.has(i)),
   );
   const mask = { data: completed, shape: [count], dtype: "bool" };
   members.set("completed", dataset(mask, { dimensions }));
@@ -249,11 +249,11 @@ function addCallColumns(
   const usedNames = new Set(members.keys());
   const add = (name: string, data: Int32Array | Uint32Array) =>
     members.set(ownName(name, usedNames), dataset(data, { dimensions: [dimension] }));
-  const ids = Int32Array.from({ length: count }, (_, at) => taskIdAt(calls, at));
+  const ids = new Int32Array(count).map((_, at) => taskIdAt(calls, at));
   if (dimension !== "call") add("call", ids);
   add(
     "seed",
-    Uint32Array.from(ids, (id, at) => seedOf(runSeedAt(at), id)),
+    new Uint32Array(ids).map((id, at) => seedOf(runSeedAt(at), id)),
   );
   add(
     "seed31",
@@ -284,7 +284,7 @@ const leftOutAttribute = "acme_left_out";
 function usageGroup({ usages, count, calls }: ContainerContent, dimension: string): GroupNode {
   const column = (name: string, values: readonly number[] = [], unit = 1): [string, Member] => {
     const at = (_: unknown, i: number) => (values[taskIdAt(calls, i)] ?? Number.NaN) / unit;
-    return [name, dataset(Float64Array.from({ length: count }, at), { dimensions: [dimension] })];
+    return [name, dataset(new Float64Array(count).map(at), { dimensions: [dimension] })];
   };
   const members = new Map([
     column("seconds", usages?.ms, 1e3),
@@ -465,7 +465,7 @@ function nameDimensions(
     members.set("result_0", { ...stackedDataset, dimensions: names, ...baseAttributes } as Member);
   }
   for (const [name, length] of sizes) {
-    const indexes = Int32Array.from({ length }, (_, i) => (name === call ? taskIdAt(calls, i) : i));
+    const indexes = new Int32Array(length).map((_, i) => (name === call ? taskIdAt(calls, i) : i));
     members.set(name, dataset(indexes, { isScale: true }));
   }
   return call;

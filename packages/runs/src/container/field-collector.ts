@@ -76,6 +76,7 @@ export async function collectFields(
   let count = collector.calls;
   for (let at = next; at < results.length; at++) {
     const result = results[at];
+    if (result?.shapes !== undefined && result.apart === undefined) continue;
     const files = result === undefined ? [] : (waiting.get(at) ?? objectFiles(payload, result));
     if (files.length === 0) continue;
     collector.add(at, files);
@@ -268,6 +269,8 @@ class FieldCollector {
         : listOutputs(result).filter(
             ({ field, dataset }) => field !== dataset || existingColumns.includes(field),
           );
+    if (existingColumns.length === 0 && results.every((result) => result?.names === undefined))
+      return;
     const arrayFields = new Set<string>();
     for (const result of results) {
       for (const { field, isSingle } of columnOutputs(result))

@@ -134,9 +134,14 @@ export class SessionContainer {
     }
     const { container } = this.#content.paths;
     if (existsNow(container)) throw new OutputExistsError(container);
-    this.#firstTimer = setTimeout(() => {
-      this.#firstWritten = this.#writeFirst();
-    }, storageLimits.firstContainerMs).unref();
+    const { firstContainerMs, firstContainerMsPerLink, linksAhead } = storageLimits;
+    const links = Math.min(this.#content.count, linksAhead);
+    this.#firstTimer = setTimeout(
+      () => {
+        this.#firstWritten = this.#writeFirst();
+      },
+      firstContainerMs + links * firstContainerMsPerLink,
+    ).unref();
   }
 
   async #writeFirst(): Promise<void> {
@@ -168,7 +173,8 @@ export class SessionContainer {
    * @param callMs - how long the call took
    */
   add(index: number, written: WrittenResult, callMs: number | undefined): WrittenResult {
-    const { small, content, ...withoutValues } = written;
+    const { small, content } = written;
+    const withoutValues = { ...written, small: undefined, content: undefined };
     // A second result of one call makes the copy stale.
     if (this.#done.has(index)) void this.#copy.drop();
     this.#copy.add(index, withoutValues, callMs);

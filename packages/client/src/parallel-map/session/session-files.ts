@@ -422,8 +422,10 @@ export class SessionFiles {
     return { ...this.#run.storedRun.calls, ...noChanges, firstChanged: undefined };
   }
 
-  #keyByTaskId(results: ReadonlyMap<number, ResultInfo>): Map<number, ResultInfo> {
+  #keyByTaskId(results: ReadonlyMap<number, ResultInfo>): ReadonlyMap<number, ResultInfo> {
     const { calls } = this.#run.storedRun;
+    // Until an update moves calls, their numbers are their positions.
+    if (calls.ids === undefined) return results;
     return new Map([...results].map(([at, result]) => [taskIdAt(calls, at), result]));
   }
 

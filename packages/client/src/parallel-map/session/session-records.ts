@@ -2,6 +2,7 @@
 // entry in `provenance.json`.
 import {
   type CallMetadata,
+  type DoneEntry,
   type FailedEntry,
   type GitState,
   type WrittenResult,
@@ -15,12 +16,36 @@ import type { SessionSetup } from "./session-setup.js";
 export function doneEntry(
   call: { readonly id: number; readonly codeHash: string; readonly revision: number },
   written: WrittenResult,
-  { ms, ...location }: CallMetadata,
+  details: CallMetadata,
 ) {
-  const { codeHash, isRows, small, content, packed, ...result } = written;
-  const { id: i, revision } = call;
-  const code = codeHash ?? call.codeHash;
-  return { state: "done", i, ...result, t: Date.now(), ...location, code, revision, ms } as const;
+  // Spreading the two objects would take as long as all else that is done for a quick call's entry.
+  return {
+    state: "done",
+    i: call.id,
+    file: written.file,
+    bytes: written.bytes,
+    crc32: written.crc32,
+    shapes: written.shapes,
+    dtype: written.dtype,
+    apart: written.apart,
+    names: written.names,
+    types: written.types,
+    form: written.form,
+    t: Date.now(),
+    attempt: details.attempt,
+    worker: details.worker,
+    host: details.host,
+    job: details.job,
+    cpuMs: details.cpuMs,
+    peakBytes: details.peakBytes,
+    inThread: details.inThread,
+    copiedStates: details.copiedStates,
+    randomStates: details.randomStates,
+    warned: details.warned,
+    code: written.codeHash ?? call.codeHash,
+    revision: call.revision,
+    ms: details.ms,
+  } satisfies Record<Exclude<keyof DoneEntry, "origin" | "adopted">, unknown> as DoneEntry;
 }
 
 export function failedEntry(failure: MapFailure, codeHash: string): FailedEntry {
