@@ -34,6 +34,7 @@ VALUES = {
     "dict": lambda a: {"n": 1, "deep": [{"a": a}]},
     "beside a dict": lambda a: (a, {"a": a + 0}),
     "rows": lambda a: [a, {}, [a, a]],
+    "object": lambda a: collections.deque([a]),
 }
 
 def f(case, i):
@@ -134,6 +135,14 @@ it("writes bare arrays and those in tuples and dicts, and leaves others to the w
   expect(same(dict.deep[0].a, counting(3))).toBe(true);
   const apart = (await readSerialized(join(payload, "f_4.result_1.msgpack"))) as { a: unknown };
   expect(same(apart.a, counting(4))).toBe(true);
+  expect((await verify(outputDir)).problems).toEqual([]);
+});
+
+it("writes the large pickle of an object too", async (context) => {
+  const outputDir = join(root, "pickle");
+  const { errors, written, payload } = await run(context, ["object"], { outputDir });
+  expect([errors, written.map(Math.round)]).toEqual([{}, [1]]);
+  expect(readFileSync(join(payload, "f_0.pickle")).includes(bytesOf(counting(0)))).toBe(true);
   expect((await verify(outputDir)).problems).toEqual([]);
 });
 

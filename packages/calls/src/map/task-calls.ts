@@ -151,12 +151,14 @@ export class TaskCalls {
     return ms <= 0 || answerBytes <= 0;
   }
 
-  /** Returns what a function has returned. Undefined for nothing, a program's output, and a pickle that is held. */
+  /** Returns what a function has returned. Undefined for nothing, a program's output, and large bytes, which are not read. */
   #returnedValue(call: CurrentCall, result: unknown): unknown {
     if (this.#job.watch?.command !== undefined) return undefined;
     if (this.#job.python === undefined) return result ?? undefined;
     const [kind, value] = result as PythonReport;
-    return kind === "pickle" && call.held ? undefined : (value ?? undefined);
+    const isLarge = kind === "pickle" && Array.isArray(value);
+    const isHeld = call.held !== undefined && Buffer.isBuffer(value);
+    return isLarge || isHeld ? undefined : (value ?? undefined);
   }
 
   #remaining() {

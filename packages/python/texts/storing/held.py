@@ -58,8 +58,8 @@ class Pickles(pickle.Pickler):
             holdable = [] if self._has_exception else self._holdable
             return Pickled(self._file.getvalue(), self._buffers, holdable)
         finally:
-            # `clear_memo` would keep the table of a large result, and walk it after every later one.
-            self.memo = {}  # type: ignore[assignment]
+            # `clear_memo` would keep a large result's table, and walk it after each later result.
+            self.memo = {}
             self._file.seek(0)
             self._file.truncate()
             self._buffers, self._holdable, self._plain = [], [], None
@@ -82,10 +82,16 @@ class Pickles(pickle.Pickler):
         if len(memory) < LARGE_BYTES:
             if not is_plain or len(self._buffers) >= SMALL_BUFFERS_MAX:
                 return True
-        elif is_plain or type(memoryview(buffer).obj) is bytes:
+        elif is_plain or _is_of_bytes(buffer):
             self._holdable.append(len(self._buffers))
         self._buffers.append(memory)
         return False
+
+
+def _is_of_bytes(buffer: pickle.PickleBuffer) -> bool:
+    """Whether a buffer is a byte string or a slice of one, and not an array's."""
+    owner = memoryview(buffer).obj
+    return type(owner.obj if type(owner) is memoryview else owner) is bytes
 
 
 class Holder:
