@@ -11,11 +11,11 @@ import { closeQuietly, removeTemporary, syncFolder } from "./file-steps.js";
 import { STREAM_BUFFER_BYTES } from "./limits.js";
 import { openTemporary } from "./temporary-files.js";
 import type { GroupNode } from "./tree.js";
-import { backgroundCalls, type OpenFile, withBackgroundFlush, writeParts } from "./write-parts.js";
+import { BackgroundFlush, backgroundCalls, type OpenFile, writeParts } from "./write-parts.js";
 
 /**
- * Copies and flushes in the thread pool. Await each call before the next, and end with `discard`, also after
- * `publish`. Errors of the file system are passed on.
+ * Copies and flushes in the thread pool. Await all copies before `publish`, and end with `discard` in any
+ * case. Errors of the file system are passed on.
  *
  * @example
  * await publishFile("f_0.h5", file({ members: { x: dataset(new Float64Array(50_000)) } }));
@@ -30,30 +30,14 @@ import { backgroundCalls, type OpenFile, withBackgroundFlush, writeParts } from 
 export class PartialFile {
   readonly #path: string;
   readonly #handle: FileHandle;
-  /** Writes at `#position`, and advances it. */
-  readonly #output: OpenFile;
-  #position = 0;
+  readonly #flush: BackgroundFlush;
   /** By their addresses in this file. */
   readonly #copies = new Map<number, FileRange>();
-  #buffer: Uint8Array | undefined;
 
   private constructor(path: string, handle: FileHandle) {
     this.#path = path;
     this.#handle = handle;
-    this.#output = withBackgroundFlush({
-      writev: async (pieces) => {
-        const written = await handle.writev(pieces, this.#position);
-        this.#position += written.bytesWritten;
-        return written;
-      },
-      copyFrom: async (range) => {
-        const copied = await copyInKernel(range, handle.fd, this.#position);
-        this.#position += copied;
-        return copied;
-      },
-      sync: () => handle.datasync(),
-      close: () => handle.close(),
-    });
+    this.#flush = new BackgroundFlush(() => handle.datasync());
   }
 
   /** @param besides - the file is created in the folder of this path, with a temporary name made from it */
@@ -62,26 +46,41 @@ export class PartialFile {
     return new PartialFile(path, handle);
   }
 
-  /** Copies a range of another file to an address. Copies must not overlap. */
-  async copy(range: FileRange, address: number): Promise<void> {
-    this.#position = address;
-    const copied = await copyRange(range, this.#output.copyFrom as CopyFrom);
-    if (copied < range.length)
-      await this.#readAndWrite({ ...range, at: range.at + copied, length: range.length - copied });
-    this.#copies.set(address, range);
+  /** Returns a writer with a position of its own. */
+  #outputFrom(start: number): OpenFile {
+    let position = start;
+    const output = this.#flush.watch({
+      writev: async (pieces) => {
+        const written = await this.#handle.writev(pieces, position);
+        position += written.bytesWritten;
+        return written;
+      },
+      copyFrom: async (range) => {
+        const copied = await copyInKernel(range, this.#handle.fd, position);
+        position += copied;
+        return copied;
+      },
+      close: () => this.#handle.close(),
+    });
+    const skip = ({ path, at, length }: FileRange) => {
+      const copy = this.#copies.get(position);
+      if (copy?.path !== path || copy.at !== at || copy.length !== length) return false;
+      position += length;
+      return true;
+    };
+    return { ...output, skip };
   }
 
-  async #readAndWrite({ path, at, length }: FileRange): Promise<void> {
-    await using source = await open(path, "r");
-    this.#buffer ??= new Uint8Array(STREAM_BUFFER_BYTES);
-    for (let done = 0; done < length; ) {
-      const into = this.#buffer.subarray(0, length - done);
-      const { bytesRead } = await source.read(into, 0, into.length, at + done);
-      if (bytesRead === 0)
-        throw new Hdf5Error("read-failed", `${path} has been truncated`, { path });
-      await writeParts(this.#output, [into.subarray(0, bytesRead)], false);
-      done += bytesRead;
-    }
+  /** Copies a range of another file to an address. Copies may run at the same time, but must not overlap. */
+  async copy(range: FileRange, address: number): Promise<void> {
+    const output = this.#outputFrom(address);
+    const copied = await copyRange(range, output.copyFrom as CopyFrom);
+    if (copied < range.length)
+      await readAndWrite(
+        { ...range, at: range.at + copied, length: range.length - copied },
+        output,
+      );
+    this.#copies.set(address, range);
   }
 
   /**
@@ -90,8 +89,7 @@ export class PartialFile {
    * @param guard - as in `PublishOptions`
    */
   async publish(path: string, root: GroupNode, guard?: () => void): Promise<void> {
-    this.#position = 0;
-    const output = { ...this.#output, skip: (range: FileRange) => this.#skip(range) };
+    const output = this.#outputFrom(0);
     const { bytes } = await writeParts(output, encodeParts(root), false);
     await this.#handle.truncate(bytes);
     await output.sync();
@@ -102,16 +100,22 @@ export class PartialFile {
     await syncFolder(dirname(path));
   }
 
-  #skip({ path, at, length }: FileRange): boolean {
-    const copy = this.#copies.get(this.#position);
-    if (copy?.path !== path || copy.at !== at || copy.length !== length) return false;
-    this.#position += length;
-    return true;
-  }
-
   /** Deletes the file unless it has been published. Never rejects. */
   async discard(): Promise<void> {
-    await closeQuietly(this.#output);
+    await closeQuietly(this.#outputFrom(0));
     await removeTemporary(this.#path, backgroundCalls);
+  }
+}
+
+/** Copies without the kernel's help, and without blocking. */
+async function readAndWrite({ path, at, length }: FileRange, output: OpenFile): Promise<void> {
+  await using source = await open(path, "r");
+  const buffer = Buffer.allocUnsafe(Math.min(length, STREAM_BUFFER_BYTES));
+  for (let done = 0; done < length; ) {
+    const into = buffer.subarray(0, length - done);
+    const { bytesRead } = await source.read(into, 0, into.length, at + done);
+    if (bytesRead === 0) throw new Hdf5Error("read-failed", `${path} has been truncated`, { path });
+    await writeParts(output, [into.subarray(0, bytesRead)], false);
+    done += bytesRead;
   }
 }

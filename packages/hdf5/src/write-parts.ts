@@ -82,46 +82,61 @@ export async function writeParts(
   return { bytes, crc32: sum };
 }
 
-/** Wraps a file so that it is flushed during writing. Otherwise the kernel buffers gigabytes until the final sync. */
-export function withBackgroundFlush(handle: OpenFile): OpenFile {
-  let unflushedBytes = 0;
-  let flushing: Promise<void> | undefined;
-  // Remember the failure, because the kernel reports a failed flush only once.
-  let failure: { readonly error: unknown } | undefined;
-  const flush = async () => {
-    unflushedBytes = 0;
-    try {
-      await handle.sync();
-    } catch (error) {
-      failure ??= { error };
-    }
-  };
-  const onWritten = (bytes: number) => {
-    unflushedBytes += bytes;
-    if (unflushedBytes < FLUSH_AHEAD_BYTES) return;
-    flushing ??= flush().finally(() => {
-      flushing = undefined;
+/** Flushes a file while it is written. Otherwise the kernel buffers gigabytes until the final sync. */
+export class BackgroundFlush {
+  readonly #sync: OpenFile["sync"];
+  #unflushedBytes = 0;
+  #flushing: Promise<void> | undefined;
+  /** Remembered, because the kernel reports a failed flush only once. */
+  #failure: { readonly error: unknown } | undefined;
+
+  constructor(sync: OpenFile["sync"]) {
+    this.#sync = sync;
+  }
+
+  /** Wraps a way to write to the file, so that its bytes count, and `sync` reports earlier failures. */
+  watch(handle: Omit<OpenFile, "sync">): OpenFile {
+    return {
+      writev: async (pieces) => {
+        const written = await handle.writev(pieces);
+        this.#onWritten(written.bytesWritten);
+        return written;
+      },
+      copyFrom: async (range) => {
+        const copied = (await handle.copyFrom?.(range)) ?? 0;
+        this.#onWritten(copied);
+        return copied;
+      },
+      sync: async () => {
+        await this.#flushing;
+        await this.#flush();
+        if (this.#failure !== undefined) throw this.#failure.error;
+      },
+      close: () => handle.close(),
+    };
+  }
+
+  #onWritten(bytes: number): void {
+    this.#unflushedBytes += bytes;
+    if (this.#unflushedBytes < FLUSH_AHEAD_BYTES) return;
+    this.#flushing ??= this.#flush().finally(() => {
+      this.#flushing = undefined;
     });
-  };
-  return {
-    async writev(pieces) {
-      const written = await handle.writev(pieces);
-      onWritten(written.bytesWritten);
-      return written;
-    },
-    async copyFrom(range) {
-      const copied = (await handle.copyFrom?.(range)) ?? 0;
-      onWritten(copied);
-      return copied;
-    },
-    async sync() {
-      await flushing;
-      await flush();
-      if (failure !== undefined) throw failure.error;
-    },
-    close: () => handle.close(),
-  };
+  }
+
+  async #flush(): Promise<void> {
+    this.#unflushedBytes = 0;
+    try {
+      await this.#sync();
+    } catch (error) {
+      this.#failure ??= { error };
+    }
+  }
 }
+
+/** Wraps a file so that it is flushed during writing. */
+export const withBackgroundFlush = (handle: OpenFile): OpenFile =>
+  new BackgroundFlush(() => handle.sync()).watch(handle);
 
 async function writeBatch(
   handle: Pick<OpenFile, "writev">,

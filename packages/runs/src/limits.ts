@@ -88,6 +88,9 @@ export const earlyCopyLimits = Object.freeze({
   callMs: 10_000,
   /** The disk must have this many times the expected size of all results free. */
   freeFactor: 3,
+  /** How many results, of how many bytes, are copied at the same time. More would delay the syncs of new results. */
+  resultsAtOnce: 32,
+  bytesAtOnce: 32 * MiB,
 });
 
 /** Limits for packs, the files to which results and logs are appended. */

@@ -56,8 +56,9 @@ function load(): CopyFileRange | null {
       .load(null)
       .func("intptr_t copy_file_range(int, int64_t *, int, int64_t *, size_t, unsigned int)");
     return (from, fromAt, to, toAt, bytes, flags, done) => {
-      // Run in the thread pool, because the call blocks on disk I/O.
-      if (bytes >= threadMinBytes) return copy.async(from, fromAt, to, toAt, bytes, flags, done);
+      // Run in the thread pool, because the call blocks on disk I/O, and on copies to other places in the target.
+      if (bytes >= threadMinBytes || toAt !== null)
+        return copy.async(from, fromAt, to, toAt, bytes, flags, done);
       copy(from, fromAt, to, toAt, bytes, flags);
       done();
     };

@@ -27,6 +27,8 @@ import {
   readDiskResult,
 } from "./container-results.js";
 
+type WaitingResult = readonly [at: number, result: WrittenResult];
+
 /** `add` each result, `settle` after the last, and pass this to `endContainer`. Always end with `drop`. */
 export class EarlyCopy implements CopiedResults {
   readonly draft: FileDraft;
@@ -34,6 +36,9 @@ export class EarlyCopy implements CopiedResults {
   readonly #holds: boolean;
   #addedCount = 0;
   #addedBytes = 0;
+  /** An estimate of the size of all results. */
+  #expectedBytes = 0;
+  readonly #waiting: WaitingResult[] = [];
   readonly #results = new Map<number, DiskResult>();
   #file: PartialFile | undefined;
   #work: Promise<void> = Promise.resolve();
@@ -63,29 +68,48 @@ export class EarlyCopy implements CopiedResults {
     const expectedBytes = this.#addedBytes * Math.max(1, count / this.#addedCount);
     if (!this.#holds && !copiesResultsOf(this.#content, expectedBytes)) return;
     if (layout !== null && !hasFixedRows(layout)) return;
-    this.#work = this.#work
-      .then(() => this.#copy(at, result, expectedBytes))
-      .catch(() => void this.drop());
+    this.#expectedBytes = expectedBytes;
+    if (this.#waiting.push([at, result]) > 1) return;
+    this.#work = this.#work.then(() => this.#copyWaiting()).catch(() => void this.drop());
   }
 
-  async #copy(at: number, written: WrittenResult, expectedBytes: number): Promise<void> {
-    if (this.#isDropped) return;
+  /** Copies in groups, because each step of a copy waits in the thread pool behind the syncs of results. */
+  async #copyWaiting(): Promise<void> {
+    const { paths } = this.#content;
+    while (this.#waiting.length > 0 && !this.#isDropped) {
+      const disk = await statfs(paths.records);
+      if (disk.bavail * disk.bsize < earlyCopyLimits.freeFactor * this.#expectedBytes)
+        return void this.drop();
+      this.#file ??= await PartialFile.create(join(paths.records, basename(paths.container)));
+      const file = this.#file;
+      const copies = this.#takeGroup().map(([at, written]) => this.#copy(file, at, written));
+      // The file must stay open until the last copy has ended.
+      await Promise.allSettled(copies);
+      await Promise.all(copies);
+    }
+  }
+
+  #takeGroup(): WaitingResult[] {
+    let count = 0;
+    for (let bytes = 0; bytes < earlyCopyLimits.bytesAtOnce; count++) {
+      const next = this.#waiting[count];
+      if (next === undefined || count === earlyCopyLimits.resultsAtOnce) break;
+      bytes += next[1].bytes;
+    }
+    return this.#waiting.splice(0, count);
+  }
+
+  async #copy(file: PartialFile, at: number, written: WrittenResult): Promise<void> {
     const { paths, layout } = this.#content;
-    const [result, disk] = await Promise.all([
-      readDiskResult(paths.payload, written),
-      statfs(paths.records),
-    ]);
-    if (disk.bavail * disk.bsize < earlyCopyLimits.freeFactor * expectedBytes)
-      return void this.drop();
+    const result = await readDiskResult(paths.payload, written);
     if (result === undefined) return;
-    this.#file ??= await PartialFile.create(join(paths.records, basename(paths.container)));
     if (layout !== null) {
-      await this.#copyRow(this.#file, at, result.arrays[0]?.elements);
+      await this.#copyRow(file, at, result.arrays[0]?.elements);
       this.#results.set(at, result);
       return;
     }
     const arrays: ResultArray[] = [];
-    for (const array of result.arrays) arrays.push(await this.#copyArray(this.#file, array));
+    for (const array of result.arrays) arrays.push(await this.#copyArray(file, array));
     this.#results.set(at, { ...result, arrays });
   }
 
