@@ -171,13 +171,16 @@ function resolveDataAndDtype(view: NDArrayLike): Pick<NDArray, "data" | "dtype">
       { dtype, carrier: native },
     );
   }
-  if (
-    dtype === "bool" &&
-    (data as Uint8Array).some((entry: number) => entry !== 0 && entry !== 1)
-  ) {
+  if (dtype === "bool" && !hasOnlyBits(data as Uint8Array)) {
     throw new Hdf5Error("invalid-view", "a bool array may hold only 0 and 1", { dtype });
   }
   return { data, dtype };
+}
+
+/** A loop, since `some` takes a minute for a mask of two gigabytes. */
+function hasOnlyBits(data: Uint8Array): boolean {
+  for (let at = 0; at < data.length; at++) if ((data[at] as number) & ~1) return false;
+  return true;
 }
 
 /** The storage types allowed for dtypes that have no typed array of their own. */

@@ -124,6 +124,8 @@ export const resultLimits = Object.freeze({
   textBytes: 2 ** 28,
   /** Maximum columns in all data frames of a run, whose descriptions are in memory at once. */
   frameColumns: 500_000,
+  /** What is read of a pickle that is too large to decode. Its fields and notes take less. */
+  pickleStartBytes: 2 ** 26,
   /** Bytes of a list in a cell of the table. */
   cellBytes: 2 ** 14,
   /** Calls whose files are read in one turn of the event loop. */

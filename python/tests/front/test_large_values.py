@@ -94,6 +94,13 @@ class Stored(unittest.TestCase):
         pmap.compute(verbose=False, parallelism=2)
         assert_equal(list(pmap.results), list(map(padded, range(60))))
 
+    @unittest.skipUnless(os.environ.get("ACME_TEST_SOAK"), "it writes 600 MB")
+    def test_a_pickle_that_is_too_large_for_node_has_its_row(self):
+        pmap = ParallelMap(lambda x: {"k": x, "block": bytes(600_000_000)}, [7], output_dir="huge")
+        pmap.compute(verbose=False)
+        self.assertEqual(pmap.table().loc[0, ["k", "status"]].tolist(), [7, "done"])
+        self.assertEqual(len(pmap.results[0]["block"]), 600_000_000)
+
     def test_a_file_that_changes_after_its_check_is_not_returned(self):
         pmap = ParallelMap(large, [0], output_dir="changing")
         pmap.compute(verbose=False)

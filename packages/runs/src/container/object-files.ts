@@ -3,11 +3,13 @@
 // large arrays are only located, not read.
 
 import { asArray, type NDArray } from "@acme/hdf5";
+import { LimitError } from "@acme/protocol";
 import {
   type FieldNote,
   type Frame,
   type FramePart,
   PythonObject,
+  pickleLimits,
   readPickledFields,
   readPickledFrames,
   readPickledNotes,
@@ -84,15 +86,19 @@ export function readFields(
   const { name, output } = file;
   const start = readCheckedStart(file);
   const unread = new Map<ArrayBufferLike, number>();
-  const pickle = name.endsWith(".pickle") && readPart(start, { at: 0, length: start.size });
-  const value = pickle ? pickledValue(pickle) : decodeLazily(start, readsAll ? undefined : unread);
+  const isWhole = start.size <= pickleLimits.pickleBytes;
+  const length = isWhole ? start.size : resultLimits.pickleStartBytes;
+  const pickle = name.endsWith(".pickle") && readPart(start, { at: 0, length });
+  const value = pickle
+    ? pickledValue(pickle, isWhole)
+    : decodeLazily(start, readsAll ? undefined : unread);
   const fields = flattenFields(value, output === undefined ? [] : [output])
     .filter((field) => field.path.length > 0 || !isNullish(field.value))
     .map((field) => ({
       path: field.path.length > 0 ? field.path : ["result_0"],
       value: unwrapZeroDimArray(field.value),
     }));
-  const parts = pickle && withFrames ? readPickledFrames(pickle) : [];
+  const parts = pickle && isWhole && withFrames ? readPickledFrames(pickle) : [];
   return {
     fields: parts.length === 0 ? fields : fieldsBesideFrames(fields, parts),
     frames: parts.flatMap(([path, kind, frame]) =>
@@ -121,12 +127,23 @@ function fieldsBesideFrames(fields: readonly Field[], parts: readonly FramePart[
 
 /**
  * Decodes a pickle. Objects that only Python can read are replaced by the plain fields that Python stored
- * with them.
+ * with them. So is a value that is too large to decode.
  */
-function pickledValue(pickle: Uint8Array): unknown {
+function pickledValue(pickle: Uint8Array, isWhole: boolean): unknown {
   const fields = readPickledFields(pickle);
-  const value = readPythonPickle(pickle);
+  const value = isWhole ? decodeWithinLimits(pickle) : opaqueObject();
   return fields === undefined ? value : withFields(value, fields);
+}
+
+const opaqueObject = () => readPythonPickle(Buffer.from("cbuiltins\nobject\n)R."));
+
+function decodeWithinLimits(pickle: Uint8Array): unknown {
+  try {
+    return readPythonPickle(pickle);
+  } catch (error) {
+    if (error instanceof LimitError) return opaqueObject();
+    throw error;
+  }
 }
 
 function withFields(value: unknown, fields: unknown): unknown {

@@ -23,7 +23,7 @@ import numpy
 from cloudpickle import cloudpickle
 
 from _acme.kernel.archive import linked_entry
-from _acme.pickling import pickler
+from _acme.pickling import definitions, pickler
 from acme_js._arguments import Calls
 from acme_js._fingerprints import _arrays
 from acme_js._fingerprints._fingerprint import Fingerprints
@@ -36,6 +36,8 @@ from acme_js._program._surroundings import Surroundings
 MAPPED_BYTES = 2**20
 #: Buffers of at least this size get their own zip entry, so that each is stored only once.
 SEPARATE_BYTES = 2**14
+#: An argument with this many entries is examined for a quicker way to pickle it.
+LONG_LIST = 1000
 
 Call = pickler.Call
 _MAIN = Call(importlib.import_module, "__main__")
@@ -177,11 +179,23 @@ class _Layer(pickler.Pickler):
         self.buffers: list[pickle.PickleBuffer] = []
         super().__init__(self.file, self._stays_inside)
         self.stand_ins = archive.stand_ins
+        if self._is_long_and_plain(value):
+            pickle.dump(value, self.file, 5)
+            self.objects: dict[int, tuple[int, Any]] = {id(value): (0, value)}
+            return
         self.dump(value)
         #: The position in the memo and the object itself, by the object's id.
-        self.objects: dict[int, tuple[int, Any]] = self.memo.copy()
+        self.objects = self.memo.copy()
         # See `dumps` for why the memo must be cleared.
         self.clear_memo()
+
+    def _is_long_and_plain(self, value: Any) -> bool:
+        """Whether a value is a new list of many numbers or texts. Asking ``persistent_id`` about
+        each would take ten times as long as pickling it.
+        """
+        is_long = type(value) in (list, tuple) and len(value) >= LONG_LIST
+        is_new = is_long and self.persistent_id(value) is None
+        return is_new and definitions.PLAIN.issuperset(map(type, value))
 
     def own_objects(self) -> dict[int, Any]:
         """Returns the objects whose identity must be preserved within a call, by id."""
