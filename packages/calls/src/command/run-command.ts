@@ -178,8 +178,9 @@ export async function resolveCommand(
 
 /** Copies the slot's variables. Spreading `process.env` would be slower, because that looks up each variable twice. */
 function copyEnvironment(): Record<string, string | undefined> {
-  const copy: Record<string, string | undefined> = Object.create(null);
   const env = slotEnv();
+  if (env !== process.env) return { ...env };
+  const copy: Record<string, string | undefined> = Object.create(null);
   for (const name of Object.getOwnPropertyNames(env)) copy[name] = env[name];
   return copy;
 }
