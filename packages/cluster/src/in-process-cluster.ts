@@ -71,9 +71,9 @@ export class InProcessCluster {
     return this.#shape.threadsPerWorker;
   }
 
-  /** Why it will run no more tasks, if the scheduler has ended. */
+  /** Why it will run no more tasks, if it has closed. */
   get failure(): string | undefined {
-    return this.#closing && "the scheduler in this process has ended";
+    return this.#closing && "the scheduler and the workers in this process have ended";
   }
 
   /**
@@ -162,7 +162,10 @@ export class InProcessCluster {
       nanny: null,
       logLevel: "warn",
     } as const;
-    this.#workers.push(await startWorker(options, { sharedThread }));
+    const worker = await startWorker(options, { sharedThread });
+    this.#workers.push(worker);
+    // Nothing replaces a worker that has failed, so its map would wait forever.
+    void worker.ended.then(({ exitCode }) => (exitCode === 0 ? undefined : this.close()));
   }
 
   async #shutDown(reason: string): Promise<void> {
