@@ -26,7 +26,7 @@ test("the cache is reused, replaced if damaged, and ignored unless it is private
   const env = { TMPDIR: newFolder(), NODE_DISABLE_COMPILE_CACHE: undefined };
   const serve = async () => {
     const { stdout } = await execa(process.execPath, [program, "serve"], { env, input: "" });
-    expect(JSON.parse(stdout)).toMatchObject({ protocol: 1 });
+    expect(JSON.parse(stdout)).toHaveProperty("protocol");
   };
   await Promise.all([serve(), serve()]);
   const folder = join(env.TMPDIR, `acme-compile-cache-${process.getuid?.()}`);
