@@ -151,7 +151,7 @@ export class TaskCalls {
     return ms <= 0 || answerBytes <= 0;
   }
 
-  /** Returns what a function has returned. Undefined for nothing, a program's output, and large bytes, which are not read. */
+  /** Returns what a function has returned. Undefined for nothing, a program's output, and large bytes. */
   #returnedValue(call: CurrentCall, result: unknown): unknown {
     if (this.#job.watch?.command !== undefined) return undefined;
     if (this.#job.python === undefined) return result ?? undefined;

@@ -229,7 +229,7 @@ export class TaskSender implements CallSender {
     });
   }
 
-  /** Shows the output of a report's calls, and returns their outcomes. Calls that the task has given up are left out. */
+  /** Shows the output of a report's calls, and returns the outcomes that the task still owes. */
   async #outcomesIn(report: CallsReport, { batch: { indexes }, kept }: SentTask) {
     const isOwed = (index: number) => kept?.has(index) ?? true;
     for (const { at, text } of report.logs)
