@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import importlib.util
-import json
 import operator
 import os
 from collections.abc import Callable, Iterator, Sequence
@@ -19,7 +18,7 @@ from acme_js._errors import warn
 from acme_js._options import OF_CODE, OF_DETACH, OURS, for_node, refuse_unknown
 from acme_js._report import Report
 from acme_js._serve import _pool
-from acme_js._serve._connection import Connection, Event
+from acme_js._serve._connection import Connection, Event, rows_in
 
 if TYPE_CHECKING:
     import pandas
@@ -92,11 +91,10 @@ class Run:
             from acme_js._results._table import frame_of
         except ModuleNotFoundError:
             raise ModuleNotFoundError("table() needs pandas: install it", name="pandas") from None
-        texts: list[str] = []
-        meta = self._read({"op": "table"}, lambda event: texts.append(event["text"]))
+        rows: list[dict[str, Any]] = []
+        meta = self._read({"op": "table"}, lambda event: rows.extend(rows_in(event)))
         for warning in meta["warnings"]:
             warn(warning)
-        rows = json.loads(f"[{''.join(texts)[:-1]}]")
         return frame_of(rows, meta["columns"], meta["inputColumns"])
 
     def to_xarray(self, *names: str) -> xarray.Dataset:

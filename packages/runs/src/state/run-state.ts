@@ -6,7 +6,7 @@
 // - a pack, a file to which many results are appended;
 // - the container, the HDF5 file that combines all results.
 
-import { join } from "node:path";
+import { join, sep } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ignoreIfGone, statCached, statNow } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
@@ -218,7 +218,7 @@ export class RunState {
     if (checks.skipsSizes) return { result };
     if (this.#needsChecksum(0, checks)) return this.#readSmall(result);
     // A stale cached size is harmless, because `#find` then checks the file properly.
-    const stats = statCached(join(this.payload.folder, done.file));
+    const stats = statCached(this.payload.folder + sep + done.file);
     if (stats?.size !== done.bytes || this.#needsChecksum(stats.mtimeMs, checks)) return undefined;
     return { result };
   }

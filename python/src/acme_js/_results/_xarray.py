@@ -8,7 +8,6 @@ The entry point is ``dataset_of``. ``Grid`` gives each call its place, and ``_Re
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from typing import Any
@@ -29,6 +28,7 @@ from acme_js._results._result_parts import (
     split_stacked,
 )
 from acme_js._results._stacks import Memory, Stack
+from acme_js._serve._connection import rows_in
 
 #: How many of the results an error lists.
 NAMES_LISTED = 20
@@ -44,7 +44,7 @@ class Rows:
         self._columns: dict[str, list[Any]] = {}
 
     def add(self, event: dict[str, Any]) -> None:
-        for row in json.loads(f"[{event['text'][:-1]}]"):
+        for row in rows_in(event):
             for name, cell in row.items():
                 self.column(name).append(cell)
             self.count += 1

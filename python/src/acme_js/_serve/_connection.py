@@ -217,6 +217,12 @@ class Connection:
                 parts[number] = start
 
 
+def rows_in(event: Event) -> list[dict[str, Any]]:
+    """Returns the rows of a table that a ``rows`` event has."""
+    rows: list[dict[str, Any]] = json.loads(f"[{event['text'][:-1]}]")
+    return rows
+
+
 def _parsed(lines: list[bytes]) -> list[Event]:
     """Parses all lines at once, which is several times quicker than each alone."""
     try:
