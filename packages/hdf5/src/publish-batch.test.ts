@@ -68,6 +68,14 @@ test("a file that cannot be written or named does not affect the others", async 
   expect(readdirSync(folder)).toEqual(["f_0.h5", "f_2.h5", "f_3.msgpack"]);
 });
 
+test("every file fails if what must precede the names fails", async () => {
+  const folder = temporaryFolder();
+  const batch = new PublishBatch();
+  for (const i of [0, 1]) await batch.add(join(folder, `f_${i}.h5`), tree(i));
+  const outcomes = await batch.publish(Promise.reject(new Error("no records")));
+  expect([statusOf(outcomes), readdirSync(folder)]).toEqual([["failed", "failed"], []]);
+});
+
 /** Holds back the outcome of each background flush of a file, until the test calls its entry in the returned list. */
 function heldFlushes(): ((error: Error | null) => void)[] {
   const flushes: ((error: Error | null) => void)[] = [];

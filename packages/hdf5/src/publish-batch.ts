@@ -168,7 +168,7 @@ export class PublishBatch {
     const [prerequisite] = await Promise.allSettled([after]);
     const flushErrors = await flushing;
     if (prerequisite.status === "rejected") {
-      this.#staged = stagedFiles;
+      this.#staged = [...stagedFiles];
       await this.discard();
       return stagedFiles.map(() => prerequisite);
     }
