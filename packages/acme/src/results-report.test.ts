@@ -1,5 +1,5 @@
 // The output of `acme results` for runs that are complete, tidied, or missing files.
-import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
+import { copyFileSync, existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { each, ParallelMap } from "@acme/client";
@@ -52,7 +52,8 @@ test("the fields of a destructured argument are listed by name", async () => {
 test("the summary notes a container's linked files, and warns if some are missing", async () => {
   const container = join(folder, "wave.h5");
   // As it is while the run goes on, and stays where results are large.
-  const wave = (hz: number) => {
+  const wave = async (hz: number) => {
+    while (hz === 3 && !existsSync(container)) await new Promise((done) => setTimeout(done, 50));
     if (hz === 3) copyFileSync(container, `${container}.links`);
     return Float64Array.of(hz, 1);
   };

@@ -11,6 +11,7 @@ test("does not wait for Python workers, which cannot answer the check", async ()
     "tcp://b:1": { host: "b", lang: "py" },
   };
   const client = {
+    session: {},
     schedulerInfo: async () => ({ workers }),
     submit: (_fn: unknown, _args: unknown, options: { readonly workers: readonly string[] }) => {
       asked.push(...options.workers);
