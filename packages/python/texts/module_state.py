@@ -1,9 +1,9 @@
 """Repeats on a worker the changes that the user's program has made to its imported modules.
 
 After ``config.RATE = 2``, for example, a fresh import would lack that value. So a map's pickles
-call ``assign``, ``refill``, ``remove`` and ``link`` by name. Each takes a module's name and the
-steps from there to the value. A step is an attribute, an item, a variable of a closure, the value
-of a ``ContextVar``, or the result of a cached function without parameters.
+call the public functions of this file by name. Each takes a module's name and the steps from there
+to the value. A step is an attribute, an item, a variable of a closure, the value of a
+``ContextVar``, or the result of a cached function without parameters.
 """
 
 from __future__ import annotations
@@ -76,11 +76,22 @@ def link(module: str, steps: Sequence[Step], value: Any) -> None:
     """Like ``assign``, but does nothing if the place does not exist yet. It gives a module the
     call's copy of an object, whose holder may be created only while a call runs.
     """
+    if _exists(module, steps):
+        assign(module, steps, value)
+
+
+def refill_alias(module: str, steps: Sequence[Step], value: Any) -> None:
+    """Like ``refill``, for another place of the same object, which only a call may have made."""
+    if _exists(module, steps):
+        refill(module, steps, value)
+
+
+def _exists(module: str, steps: Sequence[Step]) -> bool:
     try:
         _at(module, steps)
     except (LookupError, AttributeError, TypeError):
-        return
-    assign(module, steps, value)
+        return False
+    return True
 
 
 def _at(module: str, steps: Sequence[Step]) -> Any:

@@ -167,6 +167,13 @@ CASES = {
         },
         LAB + "work(1)",
     ),
+    "tried_cache_holds_a_changed_array": (
+        {
+            "lab.py": "import numpy\nW, CACHE = numpy.zeros(3), {}\n"
+            "def fit(x):\n    CACHE['w'] = W\n    return float(W.sum()) * x"
+        },
+        LAB + "work(1); lab.W[1] = N",
+    ),
     "context_and_thread": (
         {
             "lab.py": "import contextvars, threading\nK = contextvars.ContextVar('k', default=1)\n"

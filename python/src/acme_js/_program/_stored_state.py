@@ -282,7 +282,9 @@ class StoredState:
         sent = {id(one.value): one for one in self.changes if _is_mutable(one.value)}
         for place, value in self._places() if sent else ():
             if id(value) in sent and not any(_is_inside(place, x.place) for x in self.changes):
-                self.changes.append(sent[id(value)]._replace(place=place))
+                apply = sent[id(value)].apply
+                apply = module_state.refill_alias if apply is module_state.refill else apply
+                self.changes.append(Change(apply, place, value))
 
     def _places(self) -> Iterator[tuple[Place, Any]]:
         for variable in self._variables.items():
