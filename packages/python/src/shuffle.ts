@@ -61,6 +61,6 @@ function malformedError(reason: string, cause?: unknown): PythonError {
  * plugin, which Dask's own scheduler registers at startup.
  */
 export function standardWorkerPlugins(): Map<string, Uint8Array> {
-  const plugin = pyCall("distributed.shuffle._worker_plugin", "ShuffleWorkerPlugin");
+  const plugin = pyCall("distributed.shuffle", "ShuffleWorkerPlugin");
   return new Map([["shuffle", writePickle(plugin).bytes]]);
 }

@@ -129,9 +129,9 @@ async def handle(scheduler, op, fields):
         raise NotImplementedError(
             f"{op} is no longer available: the process that had its handler has ended"
         )
-    from distributed.core import _expects_comm
-
-    result = handler(None, **fields) if _expects_comm(handler) else handler(**fields)
+    # Dask passes the connection to a handler that asks for it. Older releases also took `stream`.
+    takes_comm = next(iter(inspect.signature(handler).parameters), None) in ("comm", "stream")
+    result = handler(None, **fields) if takes_comm else handler(**fields)
     return await result if inspect.isawaitable(result) else result
 
 

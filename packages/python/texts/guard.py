@@ -1,7 +1,7 @@
 # A worker loses its connection over a task that it cannot read; this fails the task instead.
 import pickle
 
-from dask._task_spec import Task
+from dask.task_spec import Task
 
 
 def read(key, data, buffers):

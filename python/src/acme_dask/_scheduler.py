@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import contextlib
 import json
 import logging
 import os
@@ -192,10 +193,9 @@ class Scheduler(ProcessInterface):
         if code != 0:
             logger.error("acme's scheduler ended with code %d", code)
         self.status = Status.closed
-        try:
-            loop.call_soon_threadsafe(self._event_finished.set)
-        except RuntimeError:
-            pass  # The loop is closed, so there is no waiter to wake.
+        # Closing wakes those who wait in `finished()`. A closed loop has none.
+        with contextlib.suppress(RuntimeError):
+            loop.call_soon_threadsafe(lambda: loop.create_task(ProcessInterface.close(self)))
 
 
 def _log_record(line: str) -> tuple[int, str]:
