@@ -171,6 +171,8 @@ export interface ObservedFiles {
   /** True if the files were used while importing the function, rather than by a call. */
   readonly isImport: boolean;
   readonly records: CallRecords;
+  /** The settings of a Python program that count for this call, such as a seed, with their hashes. */
+  readonly settings?: Readonly<Record<string, string>> | undefined;
   /** For each `lru_cache` that holds file contents, its hits and the files opened since the last answer. */
   readonly caches?:
     | readonly { readonly id: number; readonly hits: number; readonly paths: readonly string[] }[]

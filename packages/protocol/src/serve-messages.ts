@@ -57,6 +57,13 @@ export interface PickledFunction {
   readonly streams?:
     | { readonly mapNumber: number; readonly generators: readonly string[] }
     | undefined;
+  /**
+   * Hashes of the settings that count only for the calls which report them, such as a global seed, by their name in
+   * messages. Those that have their defaults are left out. Absent up to version 0.6.0.
+   */
+  readonly settings?: Readonly<Record<string, string>> | undefined;
+  /** The global generators that the kernel has seeded, as `global_streams.py` reads them. */
+  readonly seeds?: Readonly<Record<string, readonly [root: string, isStated: boolean]>> | undefined;
   /** The kernel's warning filters, as `warned.py` writes them. They decide which warnings calls show. */
   readonly warningFilters?: readonly (readonly (string | number)[])[] | undefined;
 }
@@ -100,6 +107,8 @@ export interface PickledMap {
   readonly former?: {
     readonly parts?: PickledFunction["parts"];
     readonly references: Readonly<Record<string, readonly string[]>>;
+    /** The names in `settings` that the run's results may depend on, if that release recorded none. */
+    readonly settings?: readonly string[];
   };
 }
 

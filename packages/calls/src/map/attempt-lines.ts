@@ -40,6 +40,7 @@ export interface Attempt {
   records?: CallRecords | undefined;
   disturbance?: Disturbance | undefined;
   caches?: ObservedFiles["caches"];
+  settings?: ObservedFiles["settings"];
   wroteNothing?: boolean;
 }
 
@@ -75,6 +76,8 @@ export class AttemptLines {
       ...(process?.persistent.addCall(cacheable, this.#call.callArgs, attempt.caches) ??
         ownEntries),
     ];
+    for (const setting of Object.entries(attempt.settings ?? {}))
+      used.push(["setting", ...setting]);
     const outputs = [
       ...(activity?.outputs ?? []),
       ...(process?.takeUpdated(activity?.openedForUpdate) ?? []),

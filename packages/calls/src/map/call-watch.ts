@@ -256,6 +256,7 @@ export class CallWatch implements CallFiles {
       this.#attempt.process = process;
       this.#attempt.records = records;
       this.#attempt.caches = files.caches;
+      this.#attempt.settings = files.settings;
       this.#attempt.wroteNothing = files.wroteNothing && !isRestarted;
     }
   }

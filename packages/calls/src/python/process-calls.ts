@@ -140,8 +140,8 @@ export class ProcessCalls {
     const records = isImport
       ? { ...start, text: start.text + text, unavailable: start.unavailable ?? gap, project }
       : { text, env: start.env, startMs: files?.times?.startMs ?? Date.now() };
-    const { caches, uses, version } = files ?? {};
-    return { isImport, records, modules, wroteNothing, caches, uses, version };
+    const { caches, settings, uses, version } = files ?? {};
+    return { isImport, records, modules, wroteNothing, caches, settings, uses, version };
   }
 
   reportFiles(context: ProgramContext, isImport: boolean, inputs?: readonly unknown[]): void {

@@ -86,6 +86,7 @@ function valueChange(
   if (kind === "streams")
     return doubt(`an earlier version of acme gave calls copies of the random generator ${name}`);
   if (kind === "context") return doubt(`the ${name.slice(1)} changed`);
+  if (kind === "setting") return { verdict: "outdated", reason: `${name} changed` };
   if (kind === "program") return doubt(`${name} was ${oldState}, and is ${newState}`);
   if (kind === "result") {
     if (newState === noRun) return doubt(`the run ${shown(parseRead(name).folder)} is gone`);

@@ -34,6 +34,7 @@ export type NamesKind = "listing" | "glob";
  * - `link`: the target of a link.
  * - `variable`: a hash of its value in the submitting program; empty if it is not set.
  * - `context`: a hash of its command line or time zone; see {@link contextNames}.
+ * - `setting`: a hash of a seed, or of settings of figures or texts, in a Python program; empty by default.
  * - `module`: the hash of a module's text. `version`: the `code_hash` of the function and its scripts.
  * - `software`: the version of an installed package or program, named by its path.
  * - `program`: the file that the submitting program's PATH gives for a name.
@@ -50,6 +51,7 @@ export type ValueKind =
   | "link"
   | "variable"
   | "context"
+  | "setting"
   | "module"
   | "version"
   | "software"

@@ -1,6 +1,13 @@
 // Builds the function of a map that Python has pickled. Also keeps the map's description in the format of
 // an earlier release, which is needed to recognize the runs of that release.
 import type { PickledMap } from "@acme/protocol";
+import {
+  computedUnder,
+  type Dependency,
+  type ObservedLine,
+  type StoredResult,
+  wholeRun,
+} from "@acme/runs";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { importsFromKernel } from "../../python/interpreter.js";
 import { pythonFromText } from "../../python/python-function.js";
@@ -11,6 +18,8 @@ interface LegacyMap {
   /** The code's fingerprints, or undefined if that release could not have run this code. */
   readonly parts: Readonly<Record<string, string>> | undefined;
   readonly inputs: Inputs;
+  /** The settings that its results may depend on, and that it did not record. */
+  readonly adopted: readonly Dependency[];
 }
 
 const legacyMaps = new WeakMap<AnyFunction, LegacyMap>();
@@ -25,10 +34,30 @@ export function pickledFunction(map: PickledMap): AnyFunction {
       ...one,
       references: former.references[one.name] ?? [],
     }));
-    legacyMaps.set(fn, { parts: former.parts, inputs: labelledInputs(count, legacyArguments) });
+    legacyMaps.set(fn, {
+      parts: former.parts,
+      inputs: labelledInputs(count, legacyArguments),
+      adopted: (former.settings ?? []).map((one) => [
+        "setting",
+        one,
+        pickled.settings?.[one] ?? "",
+      ]),
+    });
   }
   return fn;
 }
 
 /** Returns the map in the format of the earlier release that started its run, or undefined if none did. */
 export const getLegacyMap = (fn: AnyFunction): LegacyMap | undefined => legacyMaps.get(fn);
+
+/** Returns the observations by which the results of an earlier release depend on today's settings from now on. */
+export function adoptedSettings(
+  fn: AnyFunction,
+  results: Iterable<StoredResult>,
+  cwd: string,
+): ObservedLine[] {
+  const common = legacyMaps.get(fn)?.adopted ?? [];
+  const revisions = new Set(common.length === 0 ? [] : Array.from(results, computedUnder));
+  const line = { state: "failed", i: wholeRun, cwd, t: Date.now(), common } as const;
+  return Array.from(revisions, (revision) => ({ ...line, revision }));
+}

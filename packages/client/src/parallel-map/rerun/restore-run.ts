@@ -76,7 +76,7 @@ async function loadStoredFunction(
 export async function restoreRun(
   dir: string,
   which: WhichMap,
-  readOptions: InputsReading = {},
+  { isSubmitted = false, ...readOptions }: InputsReading & { readonly isSubmitted?: boolean } = {},
 ): Promise<RestoredMap> {
   const storedRun = await findRun(dir, which);
   const cwd = workingFolder(storedRun.run.place, storedRun.paths.folder);
@@ -86,7 +86,8 @@ export async function restoreRun(
     ...(await withArguments(program, () => restoreInputs(storedRun, { ...readOptions, move }))),
     requests: storedRequests(storedRun),
   };
-  const load = () => loadStoredFunction(storedRun, { move, reload: which.reload ?? false });
+  const load = () =>
+    loadStoredFunction(storedRun, { move, reload: which.reload ?? false, isSubmitted });
   const fn = which.fn ?? (await withArguments(program, load));
   const { layout, dtype, kind } = storedRun.rules;
   const shape = layout?.slot.slice() as (number | null)[] | undefined;
@@ -111,7 +112,7 @@ export async function restoreSubmitted(dir: string, which: WhichRun): Promise<Re
     await FileRecord.read(storedRun, process.cwd()),
   );
   if (storedModules !== undefined) useStoredModules(storedModules);
-  return restoreRun(dir, which);
+  return restoreRun(dir, which, { isSubmitted: true });
 }
 
 /**

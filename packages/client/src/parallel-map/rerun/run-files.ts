@@ -42,6 +42,7 @@ import { linesAfterCalls } from "./ended-calls.js";
 import { ModuleEdits } from "./module-edits.js";
 import { NamedFiles } from "./named-files.js";
 import { listNearby, nearbyRoots } from "./nearby-files.js";
+import { adoptedSettings } from "./pickled-map.js";
 import { runsStoredModules } from "./python-files.js";
 import { type MapSettings, mapSettings } from "./settings.js";
 import { storedCommand } from "./stored-code.js";
@@ -100,6 +101,7 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   };
   const unrecorded = [
     ...(await adoptEarlierResults(request, evidence, presentState(request.storedRun))),
+    ...adoptedSettings(map.fn, results.values(), cwd),
     ...(request.hasEndedCalls
       ? linesAfterCalls({ ...ended, isDeclared: named.declaredOutputs(), groups: named.groups })
       : []),

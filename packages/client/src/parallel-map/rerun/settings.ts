@@ -7,7 +7,7 @@ import { type CommandSpec, softwareVersion, templateText, variableState } from "
 import { rerunLimits, stampOf, type ValueDependency } from "@acme/runs";
 import { orElse } from "@acme/runtime/values";
 import { commandSpec } from "../../command/command.js";
-import { getPythonInfo } from "../../python/python-function.js";
+import { getPickled, getPythonInfo } from "../../python/python-function.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { displayPath } from "./call-files.js";
 import { hasStreams } from "./copied-generators.js";
@@ -21,6 +21,8 @@ export interface MapSettings {
   readonly entries: readonly ValueDependency[];
   /** The PATH that calls get. Undefined if they set their own, so that it says nothing about their programs. */
   readonly searchPath: string | undefined;
+  /** The states of a Python program's settings that count only for the calls which report them. */
+  readonly ofSomeCalls?: Readonly<Record<string, string>> | undefined;
 }
 
 const setsSearchPath =
@@ -54,7 +56,8 @@ export function mapSettings(map: MapInFolder, scripts: readonly string[]): MapSe
     const entries: ValueDependency[] = interpreter ? [["interpreter", "", interpreter]] : [];
     if (getPythonInfo(fn) === undefined) entries.push(...moduleConfigs(cwd));
     if (hasStreams(map)) entries.push(["streams", "", "own"]);
-    return { entries: [...entries, ...searchEntries(cwd)], searchPath: ownPath };
+    const ofSomeCalls = getPickled(fn)?.settings;
+    return { entries: [...entries, ...searchEntries(cwd)], searchPath: ownPath, ofSomeCalls };
   }
   const texts = commandTexts(spec, scripts);
   const names = spec.script

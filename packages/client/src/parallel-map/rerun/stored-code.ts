@@ -260,6 +260,8 @@ interface RestoreOptions {
   readonly move: Move | undefined;
   /** If true, the current source files are used, even if they were edited. */
   readonly reload: boolean;
+  /** Whether the calls run for the program that has submitted them, and not for a later resume. */
+  readonly isSubmitted: boolean;
 }
 
 /**
@@ -269,7 +271,7 @@ interface RestoreOptions {
  */
 export async function restoreFunction(
   storedRun: StoredRun,
-  { move, reload }: RestoreOptions,
+  { move, reload, isSubmitted }: RestoreOptions,
 ): Promise<AnyFunction> {
   const { command, ...storedCode } = await readCode(storedRun, move);
   if (command !== undefined)
@@ -290,10 +292,11 @@ export async function restoreFunction(
   }
   const { text, name, filename, pickled } = target.source;
   if (pickled !== undefined) {
-    // The run folder may have been moved.
+    // The run folder may have been moved. A resume has no kernel, whose packages its calls would have to match.
+    const versions = isSubmitted ? pickled.versions : undefined;
     const fn = pythonFromText({
       ...target.source,
-      pickled: { ...pickled, folder: storedRun.paths.objects },
+      pickled: { ...pickled, folder: storedRun.paths.objects, versions },
     });
     if (!reload) restoredCode.set(fn, storedCode);
     return fn;

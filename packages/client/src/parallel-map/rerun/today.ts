@@ -51,6 +51,7 @@ export function lookAtToday(sources: TodaySources): Today {
   const readValue: Today["value"] = (kind, name) => {
     if (kind === "variable") return variableState(name, program.variables);
     if (kind === "context") return contextStates(program).get(name);
+    if (kind === "setting") return settings.ofSomeCalls && (settings.ofSomeCalls[name] ?? "");
     if (kind === "streams") return "own";
     if (kind === "result") return runParts.get(name);
     if (kind === "module") return storedModules?.get(name) ?? survey.hashOf(name) ?? "";
