@@ -5,7 +5,7 @@ import {
   computedUnder,
   type Dependency,
   type ObservedLine,
-  type StoredResult,
+  type ResultInfo,
   wholeRun,
 } from "@acme/runs";
 import type { AnyFunction } from "../../graph/task-batch.js";
@@ -53,7 +53,7 @@ export const getLegacyMap = (fn: AnyFunction): LegacyMap | undefined => legacyMa
 /** Returns the observations by which the results of an earlier release depend on today's settings from now on. */
 export function adoptedSettings(
   fn: AnyFunction,
-  results: Iterable<StoredResult>,
+  results: Iterable<ResultInfo>,
   cwd: string,
 ): ObservedLine[] {
   const common = legacyMaps.get(fn)?.adopted ?? [];
