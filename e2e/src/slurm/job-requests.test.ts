@@ -3,7 +3,8 @@ import { expect, it } from "vitest";
 import { allocationPlace } from "./in-allocation.js";
 
 const slow = { timeout: 180_000 };
-const printsIndex = `echo "index \${SLURM_ARRAY_TASK_ID:-none}"`;
+/** The name has two parts, because a map stops if its script is seen to read the index. */
+const printsIndex = `name=SLURM_ARRAY_TASK; echo "index $(printenv \${name}_ID || echo none)"`;
 
 it("hides the index of a worker's job from calls, and keeps the user's", slow, async (context) => {
   const { acme, inside, mapOf, results } = await allocationPlace(context);

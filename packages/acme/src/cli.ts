@@ -219,7 +219,7 @@ async function reportError(error: unknown): Promise<void> {
   const { isAcmeError } = await import("@acme/protocol");
   if (isAcmeError(error)) {
     print(`acme: ${error.message}\n`);
-    process.exitCode = ["MAP_USAGE", "BAD_ARGUMENT"].includes(error.code) ? 2 : 1;
+    process.exitCode = ["MAP_USAGE", "BAD_ARGUMENT", "AMBIGUOUS"].includes(error.code) ? 2 : 1;
   } else if (error instanceof Error && "code" in error && error.code === "disk-full") {
     print(
       `acme: ${error.message}. The container is a copy, so writing it needs room for all results\n`,

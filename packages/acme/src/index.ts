@@ -17,6 +17,7 @@ export {
 } from "@acme/backend";
 export {
   AcmeError,
+  AmbiguityError,
   ArgumentError,
   type ArgumentLists,
   type AskOptions,

@@ -12,7 +12,7 @@ const rows = [
 ];
 const warnings: string[] = [];
 const take = (fn: object, args: readonly unknown[], flags = byColumn) =>
-  extractRequests(fn, args, flags, (text) => warnings.push(text));
+  extractRequests(fn, args, flags, ({ text }) => warnings.push(text));
 
 it.each([
   [command("fit", ["{id}"]), {}, ["id"]],
@@ -29,7 +29,8 @@ it.each([
   );
 });
 
-it("warns if a function seems to read the column from the whole row", async () => {
+it("reports a function that reads the column from the whole row", async () => {
+  await take((row: object) => [row, { mem: 1 }.mem], [each(rows)]);
   await take((row: { mem: string }) => row.mem, [each(rows)]);
   expect(warnings).toEqual([expect.stringContaining("({ mem")]);
 });

@@ -1,7 +1,14 @@
 // An option such as `--mem-per-call '{mem}'` takes each call's value from a column of the inputs. `extractRequests`
 // reads such columns, and removes them from the inputs unless the calls use them. `resumedRequests` reads them for
 // a resumed run. The map checks later whether a size or count is valid.
-import { type CallValues, Each, each, namesColumn, type PerCallOptions } from "@acme/client";
+import {
+  type Ambiguity,
+  type CallValues,
+  columnUses,
+  Each,
+  each,
+  type PerCallOptions,
+} from "@acme/client";
 import { isPlainObject, withPlainNumbers } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";
 import type { ClusterFlags, MapFlags } from "./map-options.js";
@@ -36,41 +43,32 @@ export async function extractRequests(
   fn: object,
   args: readonly unknown[],
   flags: MapFlags,
-  warn: (message: string) => void,
+  onAmbiguity: (ambiguity: Ambiguity) => void,
 ) {
   const { options, columns } = readRequests(flags, args, "name a column of a table of --input");
   const filePatterns = [flags.needs ?? [], flags.makes ?? []].flat().join(" ");
   const placeholderNames = new Set(
     filePatterns.match(/\{[^{}]*\}/g)?.flatMap((one) => one.split(/[{}.:]/)),
   );
+  const uses = columns.length === 0 ? undefined : await columnUses(fn, flags.python ?? true);
   const unusedColumns: InputColumn[] = [];
   for (const column of columns) {
     const { name, at, field, rows } = column;
-    const location = { at, field: rows && field };
-    const isUsed =
-      placeholderNames.has(name) || (await namesColumn(fn, name, location, flags.python ?? true));
-    if (isUsed) continue;
+    const place = { at, field: rows && field };
+    if (placeholderNames.has(name) || uses?.names(name, place)) continue;
     unusedColumns.push(column);
-    if (!readsField(fn, name)) continue;
-    warn(
-      `the function does not get ${name}, which says what each call needs: to use it as well, name it in ` +
-        `the parameter, as in ({ ${name}, ...row })`,
-    );
+    // Neither `row.mem` nor Python's `row.get("mem")` would fail.
+    if (!uses?.readsFromRow(name, place)) continue;
+    const text =
+      `the function reads ${name}, but does not get it, since it says what each call needs: to use it as ` +
+      `well, name it in the parameters, as in ({ ${name}, ...row }) or def f(${name}, **row)`;
+    onAmbiguity({ text });
   }
   const removedNames = unusedColumns.flatMap(({ name, rows }) => (rows === undefined ? name : []));
   const inputFlags = flags.inputs.filter(
     ({ text }) => !removedNames.includes(text.split("=")[0]?.trim() ?? ""),
   );
   return { inputs: withoutColumns(args, unusedColumns), given: inputFlags, perCall: options };
-}
-
-/**
- * Whether the function's source reads this field. A missing field such as `row.mem` throws no error in
- * JavaScript, so the user needs a warning.
- */
-function readsField(fn: object, name: string): boolean {
-  const uses = Function.prototype.toString.call(fn).matchAll(/\.([\w$]+)|\[["']([^"']+)["']\]/g);
-  return [...uses].some(([, word, key]) => (word ?? key) === name);
 }
 
 /**

@@ -25,7 +25,13 @@ function workbook(name = "book.xlsx"): string {
 function read(text: string, rules: Partial<Parameters<typeof readInputs>[1]> = {}) {
   const warnings: string[] = [];
   const warn = (message: string) => void warnings.push(message.replaceAll(`${folder}/`, ""));
-  const [input] = readInputs([{ text, isShared: false }], { keepAsText: false, ...rules, warn });
+  const onAmbiguity = ({ text }: { text: string }) => warn(text);
+  const [input] = readInputs([{ text, isShared: false }], {
+    keepAsText: false,
+    ...rules,
+    warn,
+    onAmbiguity,
+  });
   return { values: (input as Each<unknown>).values as readonly unknown[], warnings };
 }
 
@@ -90,6 +96,9 @@ it.each<[string, object, boolean]>([
   ["", ({ "dose (mg)": dose }: Record<string, number>) => dose, true],
   ["", ({ id, ...rest }: { id: string }) => [id, rest], true],
   ["", (row: object) => row, true],
+  ["", (row: { id: string }) => row.id, false],
+  ["", (row: Record<string, number>) => row["dose (mg)"], true],
+  ["", (row: Record<string, string>) => row[row.id as string], true],
   ["row=", ({ row }: { row: object }) => row, true],
 ])("a formula without a value is an error only if calls use it (%#)", (name, fn, isUsed) => {
   const warnings = () => read(`${name}${workbook()}#Doses, 2024`, { fn }).warnings;

@@ -1,7 +1,7 @@
 // Reads the forms of `--input` that produce one call per row: tables, workbook sheets and JSON Lines. Other
 // table-like files are passed to calls by name; for those, it advises the user how to get their rows.
 import { existsSync } from "node:fs";
-import { namesAsInputs, readTable, readTableForPython, usesColumn } from "@acme/client";
+import { namesAsInputs, type ReadTableOptions, readInputTable, usesColumn } from "@acme/client";
 import type { ValueType } from "@acme/config";
 import { MapUsageError } from "./errors.js";
 import { readInputFile, toReadError } from "./input-files.js";
@@ -18,6 +18,9 @@ export interface RowRules extends ValueRules {
 
 export const isTable = (text: string): boolean => /.\.(?:tsv|csv|xlsx)$/i.test(text);
 
+/** Says that no line of a table is a total or a comment. */
+const allRowsSuffix = /#all-rows$/;
+
 const jsonLinesPattern = /^(.+\.(?:jsonl|ndjson))#rows$/i;
 
 /** Whether the text has the form `book.xlsx#Sheet` or `rows.jsonl#rows` and is not itself a file name. */
@@ -30,7 +33,8 @@ function hasRowsFragment(text: string): boolean {
 }
 
 /** Whether this value of `--input` stands for rows. */
-export function isRowSource(text: string): boolean {
+export function isRowSource(source: string): boolean {
+  const text = source.replace(allRowsSuffix, "");
   if (text.startsWith("@")) return false;
   return hasRowsFragment(text) || (isTable(text) && (!/[,\n]/.test(text) || existsSync(text)));
 }
@@ -42,17 +46,18 @@ export function readRows(text: string, rules: RowRules): readonly unknown[] {
 }
 
 function tableRows(path: string, rules: RowRules): readonly object[] {
-  const { keepAsText, isPython, types, fn, name } = rules;
+  const { keepAsText, isPython = false, types, fn, name, onAmbiguity } = rules;
   const input = /^\d+$/.test(name) ? Number(name) : name;
   let rows: readonly object[];
   try {
-    rows = (isPython ? readTableForPython : readTable)(path, {
+    const options: ReadTableOptions = {
       texts: keepAsText,
       types: keepAsText ? undefined : types,
-      usesColumn: fn && !isPython ? (column) => usesColumn(fn, input, column) : undefined,
+      usesColumn: fn && ((column) => usesColumn(fn, input, column)),
       onWarning: rules.warn,
       advice: "shell",
-    });
+    };
+    rows = readInputTable(path, options, { isPython, onAmbiguity });
   } catch (error) {
     throw toReadError(error, path, `; if the name itself is the input, write ["${path}"]`);
   }

@@ -2,12 +2,14 @@
 // numbers, unless that would make two different inputs equal, such as `1.1` and `1.10`. map-inputs.ts calls
 // `convertWords` for plain words. For JSON it calls `parseJson`, and then `convertJsonList` (one value per call) or
 // `convertJsonValue` (one value for all calls).
+import type { Ambiguity } from "@acme/client";
 import {
   convertText,
   findSameNumber,
   looksLikeFalse,
   looksLikeName,
   looksLikePythonConstant,
+  looksLikeTuple,
   parseExactNumber,
   parseInputNumber,
   pythonNumber,
@@ -27,8 +29,9 @@ export interface ValueRules {
   readonly name: string;
   /** The type that the user stated for an input, a column or a field. */
   readonly typeOf: (name: string) => ValueType | undefined;
-  /** Receives warnings about ambiguous values. */
   readonly warn: (message: string) => void;
+  /** Receives the values that were probably not meant as they are read. */
+  readonly onAmbiguity: (ambiguity: Ambiguity) => void;
 }
 
 /** The values of a list of words. @throws MapUsageError for a word that is not of the stated type */
@@ -59,40 +62,45 @@ export function convertWords(words: readonly string[], rules: ValueRules): reado
       `${alteredWord} is read as the number ${number}; if it is a name, add --type ${name}=text`,
     );
   }
-  if (!areNumbers) (rules.isPython ? warnOfPythonValues : warnOfFalse)(words, rules);
+  if (!areNumbers) (rules.isPython ? reportPythonValues : reportFalse)(words, rules);
   return values;
 }
 
-function warnOfFalse(words: readonly string[], { name, warn }: ValueRules): void {
+function reportFalse(words: readonly string[], { name, onAmbiguity }: ValueRules): void {
   const falseWord = words.find(looksLikeFalse);
   if (falseWord === undefined) return;
-  warn(
-    `${falseWord} stays text, which is truthy in JavaScript; add --type ${name}=boolean or =text`,
-  );
+  const text =
+    `${falseWord} arrives as text, which is truthy in JavaScript; add --type ${name}=boolean or =text, ` +
+    `or mix types in a JSON list such as '[false,"auto"]'`;
+  onAmbiguity({ text });
 }
 
 /**
- * Warns about words that look like Python literals. They are not converted, because existing functions rely
+ * Reports words that look like Python literals. They are not converted, because existing functions rely
  * on receiving them as text.
  */
-function warnOfPythonValues(words: readonly string[], { name, warn }: ValueRules): void {
-  const keepTextHint = `; --type ${name}=text keeps the text`;
+function reportPythonValues(words: readonly string[], { name, onAmbiguity }: ValueRules): void {
+  const report = (text: string) =>
+    onAmbiguity({ text: `${text}; --type ${name}=text keeps the text` });
   const constant = words.find(looksLikePythonConstant);
   if (constant !== undefined) {
     const [pythonName, json] = /^n/i.test(constant) ? ["None", "null"] : booleanNames(constant);
-    warn(
-      `${constant} arrives as the text '${constant}'. For Python's ${pythonName} write JSON's ${json}: ` +
-        `alone after --share, or in a list such as '[${json},"auto",5]' after --input${keepTextHint}`,
+    const type = (["number", "boolean"] as const).find((one) =>
+      words.every((word) => convertText(word, one) !== undefined),
     );
+    const remedy =
+      type === undefined
+        ? `write a JSON list, such as '[${json},"auto",5]'`
+        : `add --type ${name}=${type}`;
+    report(`${constant} arrives as the text '${constant}'. For Python's ${pythonName} ${remedy}`);
   }
-  const tuple = words.find((word) => /^\(\s*[-+.\d'"]/.test(word));
+  // A list is split at the commas of its tuples too.
+  const tuple = words.find((word) => looksLikeTuple(word.includes(")") ? word : `${word},)`));
   if (tuple !== undefined) {
-    warn(
-      `${tuple} arrives as text, not as a tuple. Write JSON lists, as in [64,64]${keepTextHint}`,
-    );
+    report(`${tuple} arrives as text, not as a tuple. Write JSON lists, as in [64,64]`);
   }
   const longInteger = words.find(isLongInteger);
-  if (longInteger !== undefined) warnOfLongInteger(longInteger, { name, warn });
+  if (longInteger !== undefined) onAmbiguity({ text: longIntegerText(longInteger, name) });
 }
 
 const booleanNames = (word: string): readonly [python: string, json: string] =>
@@ -102,9 +110,8 @@ const booleanNames = (word: string): readonly [python: string, json: string] =>
 const isLongInteger = (text: string): boolean =>
   /^-?[1-9]\d*$/.test(text) && parseExactNumber(text) === undefined;
 
-function warnOfLongInteger(text: string, { name, warn }: Pick<ValueRules, "name" | "warn">): void {
-  warn(`${text} is taken for an id and arrives as text; add --type ${name}=int or =text`);
-}
+const longIntegerText = (text: string, name: string): string =>
+  `${text} is taken for an id and arrives as text; add --type ${name}=int or =text`;
 
 /** @throws MapUsageError */
 function convertValue(word: string, type: ValueType, { name, isPython }: ValueRules): unknown {
@@ -238,7 +245,8 @@ export function convertJsonList(list: readonly unknown[], rules: ValueRules): re
   for (const name of new Set(rows.flatMap(Object.keys))) {
     const rowsWithField = rows.filter((row) => Object.hasOwn(row, name));
     const column = rowsWithField.map((row) => row[name]);
-    const values = convertJsonColumn(column, { ...rules, name });
+    const onAmbiguity = ({ text }: Ambiguity) => rules.onAmbiguity({ text, column: name });
+    const values = convertJsonColumn(column, { ...rules, name, onAmbiguity });
     for (const [at, row] of rowsWithField.entries()) row[name] = values[at];
   }
   return rows;
@@ -263,7 +271,8 @@ function convertJsonColumn(values: readonly unknown[], rules: ValueRules): reado
     ? values.flatMap((value) => numberLiteral(value) ?? [])
     : [];
   const id = values.find(isLongId);
-  if (id !== undefined && rules.isPython) warnOfLongInteger(id.rawJSON, rules);
+  if (id !== undefined && rules.isPython)
+    rules.onAmbiguity({ text: longIntegerText(id.rawJSON, name) });
   const staysText =
     numbers.length > 0 && (keepAsText || id !== undefined || hasDuplicateNumber(numbers, rules));
   return values.map(

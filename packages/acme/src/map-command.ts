@@ -6,9 +6,11 @@ import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import {
+  type Ambiguity,
   Client,
   type ComputeMapOptions,
   calledFromShell,
+  columnUses,
   command,
   describeRun,
   type FunctionShipError,
@@ -24,7 +26,7 @@ import {
   workingFolderOf,
 } from "@acme/client";
 import { commandText } from "@acme/runtime";
-import { definedOnly, orElse } from "@acme/runtime/values";
+import { definedOnly, isPlainObject, orElse } from "@acme/runtime/values";
 import { importModule } from "@acme/serialize";
 import { FunctionEditedError, MapUsageError } from "./errors.js";
 import { extractRequests, resumedRequests } from "./input-requests.js";
@@ -72,9 +74,11 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     );
   }
   const keepAsText = flags.command !== undefined;
-  const rules = { fn, keepAsText, isPython, isGrid: flags.grid, types: flags.type, warn };
-  const args = readInputs(flags.inputs, rules);
-  const { inputs, given, perCall } = await extractRequests(fn, args, flags, warn);
+  const ambiguities: Ambiguity[] = [];
+  const onAmbiguity = (ambiguity: Ambiguity) => void ambiguities.push(ambiguity);
+  const rules = { fn, keepAsText, isPython, isGrid: flags.grid, types: flags.type };
+  const args = readInputs(flags.inputs, { ...rules, warn, onAmbiguity });
+  const { inputs, given, perCall } = await extractRequests(fn, args, flags, onAmbiguity);
   const createMap = (mapFn: AnyFunction, args: readonly unknown[]) =>
     (flags.times === undefined
       ? new ParallelMap(mapFn as never, ...args)
@@ -93,6 +97,7 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     ...perCall,
     output: flags.pack ? "packed" : flags.output,
     inputWarnings,
+    inputAmbiguities: await affectingCalls(ambiguities, fn, pmap, flags),
     inputFiles: inputFiles(flags.inputs),
     // Set this for an existing cluster too, so that acme's workers run the calls instead of Dask workers.
     python: isPython ? (flags.python ?? true) : undefined,
@@ -104,6 +109,28 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     if (hasWorkbook && isAcmeError(error, "INPUTS_CHANGED")) warn(workbookNote);
     throw error;
   });
+}
+
+/** Returns the texts of the ambiguities, except for columns that the calls do not get or that Python ignores. */
+async function affectingCalls(
+  ambiguities: readonly Ambiguity[],
+  fn: AnyFunction,
+  pmap: AnyMap,
+  flags: MapFlags,
+): Promise<string[]> {
+  if (ambiguities.every(({ column }) => column === undefined))
+    return ambiguities.map(({ text }) => text);
+  const uses = await columnUses(fn, flags.python ?? true);
+  const fieldsOf = (value: unknown): string[] =>
+    isPlainObject(value)
+      ? Object.entries(value).flatMap(([name, field]) =>
+          isPlainObject(field) ? fieldsOf(field) : name,
+        )
+      : [];
+  const names = new Set(pmap.calls.flatMap((call) => call.flatMap(fieldsOf)));
+  return ambiguities.flatMap(({ text, column }) =>
+    column === undefined || (names.has(column) && uses.mayUse(column, names)) ? text : [],
+  );
 }
 
 const workbookNote =

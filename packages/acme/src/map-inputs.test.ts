@@ -9,13 +9,14 @@ import { readInputs } from "./map-inputs.js";
 import { parseShape, splitWords } from "./map-words.js";
 
 const warn = (message: string) => expect.fail(message);
+const onAmbiguity = ({ text }: { text: string }) => expect.fail(text);
 const list = (text: string, keepAsText = false, print: (message: string) => void = warn) => {
-  const [read] = readInputs([{ text, isShared: false }], { keepAsText, warn: print });
+  const [read] = readInputs([{ text, isShared: false }], { keepAsText, onAmbiguity, warn: print });
   expect(read).toBeInstanceOf(Each);
   return (read as Each<unknown>).values;
 };
 const value = (text: string, keepAsText = false) => {
-  const [read] = readInputs([{ text, isShared: true }], { keepAsText, warn });
+  const [read] = readInputs([{ text, isShared: true }], { keepAsText, onAmbiguity, warn });
   expect(read).toBeInstanceOf(Shared);
   return (read as Shared<unknown>).value;
 };
@@ -60,7 +61,11 @@ it("ignores whitespace around values", () => {
   expect(list(" [1, 2]")).toEqual([1, 2]);
   expect(value(" 5 ")).toBe(5);
   expect(value(" as it is ")).toBe(" as it is ");
-  const named = readInputs([{ text: "x = 1, 2", isShared: false }], { keepAsText: false, warn });
+  const named = readInputs([{ text: "x = 1, 2", isShared: false }], {
+    keepAsText: false,
+    onAmbiguity,
+    warn,
+  });
   expect((named[0] as { x: Each<unknown> }).x.values).toEqual([1, 2]);
   expect(() => list(" ")).toThrow('an --input is empty; if an empty text is meant, write [""]');
 });
@@ -153,7 +158,7 @@ it("collects inputs with names in one object, the last argument", () => {
     { text: "0:2", isShared: false },
     { text: "threads=4", isShared: true },
   ];
-  const [first, fields] = readInputs(given, { keepAsText: false, warn }) as [
+  const [first, fields] = readInputs(given, { keepAsText: false, onAmbiguity, warn }) as [
     Each<unknown>,
     Record<string, unknown>,
   ];
@@ -169,7 +174,8 @@ it("refuses unbounded ranges", () => {
 
 it("suggests --grid for inputs of unequal length, and builds all combinations", () => {
   const given = ["1,2", "x=3:6", "a"].map((text) => ({ text, isShared: text === "a" }));
-  const read = (isGrid: boolean) => readInputs(given, { keepAsText: false, isGrid, warn });
+  const read = (isGrid: boolean) =>
+    readInputs(given, { keepAsText: false, isGrid, onAmbiguity, warn });
   expect(() => read(false)).toThrow(
     "--input 1,2 has 2, --input x=3:6 has 3: give as many of each, or add --grid for a call with " +
       "each of the 6 combinations; --share ",
@@ -215,7 +221,12 @@ it("splits a command line into words without expanding them", () => {
 /** The values of one input, and the warnings about them. */
 function typed(text: string, rules: Partial<Parameters<typeof readInputs>[1]> = {}) {
   const reported: string[] = [];
-  const all = { keepAsText: false, warn: (line: string) => void reported.push(line), ...rules };
+  const all = {
+    keepAsText: false,
+    warn: (line: string) => void reported.push(line),
+    onAmbiguity: ({ text }: { text: string }) => void reported.push(`stop: ${text}`),
+    ...rules,
+  };
   const [read] = readInputs([{ text, isShared: false }], all);
   return { values: (read as Each<unknown>).values, messages: reported.join("\n") };
 }
@@ -260,7 +271,7 @@ it("reads true and false as booleans, and asks about other spellings", () => {
   expect(list("true,false", true)).toEqual(["true", "false"]);
   expect(typed("TRUE,FALSE")).toEqual({
     values: ["TRUE", "FALSE"],
-    messages: expect.stringContaining("--type 0=boolean"),
+    messages: expect.stringMatching(/^stop: .*--type 0=boolean/),
   });
   expect(typed("TRUE,no", { types: { 0: "boolean" } }).values).toEqual([true, false]);
   const table = fileWith("t.csv", "ok\nTRUE\nFALSE\n");

@@ -91,9 +91,10 @@ export function inputFiles(inputFlags: readonly InputFlag[]): string[] {
     if (morePatterns !== undefined || !(value.startsWith("@") || (!isShared && isRowSource(value))))
       return [];
     // A fragment selects a sheet or the rows of a file. A pipe, as from `<(…)`, cannot be read again.
-    const names = [value.replace(/^@/, ""), value.replace(/^@|#[^#]*$/g, "")].map((name) =>
-      resolve(name),
-    );
+    const names = [
+      value.replace(/^@/, ""),
+      value.replace(/^@|(?:#[^#]*?)?#all-rows$|#[^#]*$/g, ""),
+    ].map((name) => resolve(name));
     return names.find((path) => !/^\/(?:dev|proc)\//.test(path) && statNow(path)?.isFile()) ?? [];
   });
 }

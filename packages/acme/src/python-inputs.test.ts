@@ -17,12 +17,12 @@ function shown(value: unknown): string {
 function read(text: string, { type, isShared = false }: { type?: ValueType; isShared?: boolean }) {
   const warnings: string[] = [];
   const types = type && { 0: type };
-  const warn = (message: string) => warnings.push(message);
   const [input] = readInputs([{ text, isShared }], {
     keepAsText: false,
     isPython: true,
     types,
-    warn,
+    warn: (message) => expect.fail(message),
+    onAmbiguity: ({ text }) => warnings.push(text),
   });
   const value = isShared ? (input as Shared<unknown>).value : (input as Each<unknown>).values;
   return { value: shown(value), warnings };
@@ -70,21 +70,24 @@ it("refuses a fraction as an int", () => {
 
 it.each([
   ["None,balanced", "['None','balanced']", "null"],
-  ["None,5", "['None',5]", "null"],
-  ["True,False", "['True','False']", "true"],
+  ["None,5", "['None',5]", "--type 0=number"],
+  ["True,False", "['True','False']", "--type 0=boolean"],
+  ["(1,2),(3,4)", "['(1','2)','(3','4)']", "JSON lists"],
   ["auto,false", "['auto','false']", "false"],
   ["12345678901234567891", "['12345678901234567891']", "--type 0=int"],
   ["[12345678901234567891]", "['12345678901234567891']", "--type 0=int"],
-])("warns that %s arrives as text", (text, value, advice) => {
+])("reports that %s arrives as text", (text, value, advice) => {
   const { value: got, warnings } = read(text, {});
   expect(got).toBe(value);
   expect(warnings).toEqual([expect.stringContaining(advice)]);
   expect(warnings[0]).not.toContain("JavaScript");
 });
 
-it("warns of Python's constants and tuples in shared values", () => {
+it("reports Python's constants and tuples in shared values", () => {
   for (const text of ["None", "True", "(64, 64)"]) {
-    expect(read(text, { isShared: true }).warnings).toEqual([expect.stringContaining("JSON")]);
+    expect(read(text, { isShared: true }).warnings).toEqual([
+      expect.stringMatching(/JSON|=number|=boolean/),
+    ]);
   }
   expect(() => read("[None, 1]", { isShared: true })).toThrow("JSON has null");
 });

@@ -32,9 +32,10 @@ export {
   task,
 } from "@acme/serialize";
 export {
+  type Ambiguity,
   type ReadTableOptions,
+  readInputTable,
   readTable,
-  readTableForPython,
   TableError,
   type TableRow,
 } from "@acme/tables";
@@ -132,6 +133,7 @@ export {
   submitAfterRun,
 } from "./parallel-map/control/submission-outcome.js";
 export {
+  AmbiguityError,
   arrangeStep,
   type CallArguments,
   type CallDetails,
@@ -272,7 +274,7 @@ export {
   workingFolderOf,
   writeReport,
 } from "./parallel-map/index.js";
-export { namesColumn, usesColumn } from "./parallel-map/inputs/used-columns.js";
+export { columnUses, usesColumn } from "./parallel-map/inputs/used-columns.js";
 export { readBatchScript } from "./parallel-map/rerun/batch-script-files.js";
 export type { ScriptText } from "./parallel-map/rerun/mentioned-files.js";
 export { doubtAdvice } from "./parallel-map/rerun/refusal.js";

@@ -26,6 +26,7 @@ export {
   looksLikeFalse,
   looksLikeName,
   looksLikePythonConstant,
+  looksLikeTuple,
   parseInputNumber,
   pythonNumber,
   type TextValue,

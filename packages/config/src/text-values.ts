@@ -70,6 +70,9 @@ export const looksLikeFalse = (text: string): boolean => /^false$/i.test(text);
 export const looksLikePythonConstant = (text: string): boolean =>
   /^(?:None|null|NULL)$/.test(text) || /^(?:true|false)$/i.test(text);
 
+/** A text such as `(64, 64)` or `("a",)`. Without a comma it is no tuple, and `(3.5)` may be a negative amount. */
+export const looksLikeTuple = (text: string): boolean => /^\(\s*[-+.\d'"].*,.*\)$/s.test(text);
+
 /** The result of converting a text. `WholeFloat` is used only for Python, and bigint only for the type `int`. */
 export type TextValue = string | number | bigint | WholeFloat | boolean | null;
 

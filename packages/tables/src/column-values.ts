@@ -1,7 +1,7 @@
-// Converts the cells of a table column to typed values, and warns whenever their type is ambiguous.
+// Converts the cells of a table column to typed values, and reports whenever their type is ambiguous.
 //
 // The entry point is `readColumn`. It uses the type that the user or the file states (`readAs`), or else infers one
-// (`readInferred`). The second half of the file produces the warnings.
+// (`readInferred`). The second half of the file produces the messages.
 import {
   convertText,
   findSameNumber,
@@ -9,20 +9,18 @@ import {
   looksLikeFalse,
   looksLikeName,
   looksLikePythonConstant,
+  looksLikeTuple,
   parseInputNumber,
   pythonNumber,
   type ValueType,
 } from "@acme/config";
-import { shortenMiddle } from "@acme/runtime/text";
-import { tableLimits } from "./limits.js";
 import {
   looksLikeNumber,
   toDecimalPoint,
   withoutCommaGroups,
   withoutGrouping,
 } from "./number-spellings.js";
-import { type Line, TableError, type TableFile } from "./table-cells.js";
-import { endsWithTotal } from "./total-row.js";
+import { type Line, type ReadCallbacks, TableError, type TableFile } from "./table-cells.js";
 
 export interface ColumnRef {
   readonly name: string;
@@ -30,11 +28,10 @@ export interface ColumnRef {
 }
 
 /** The rows below the header, and how they are to be read. */
-export interface TableReader extends Omit<TableFile, "lines"> {
+export interface TableReader extends Omit<TableFile, "lines">, Omit<ReadCallbacks, "usesColumn"> {
   readonly path: string;
   readonly rows: readonly Line[];
   readonly texts: boolean;
-  readonly onWarning: (message: string) => void;
   readonly advice: "program" | "shell" | undefined;
   /** The values are for a Python function, for which `1.0` is a float and `1` an int. */
   readonly isPython: boolean;
@@ -51,9 +48,10 @@ export function readColumn(
   reader: TableReader,
 ): unknown[] {
   if (explicitType !== undefined) return readAs(explicitType, column, reader);
+  reportSheetError(column, reader);
   if (reader.texts) return numberCells(column, reader) ?? rawCells(column, reader);
   const storedType = reader.storedTypes[column.at];
-  if (storedType === "text" && reader.isWorkbook) warnOfNumbersAsText(column, reader);
+  if (storedType === "text" && reader.isWorkbook) reportStoredText(column, reader);
   return storedType === undefined
     ? readInferred(column, reader)
     : readAs(storedType, column, reader);
@@ -84,8 +82,15 @@ function normalizedCells(type: ValueType, column: ColumnRef, reader: TableReader
   const rawTexts = rawCells(column, reader);
   if (type === "text" || type === "boolean") return rawTexts;
   const cells = withoutCommaGroups(rawTexts);
-  return cells.map(hasDecimalComma(cells, reader) ? toDecimalPoint : withoutGrouping);
+  const hasThousands = type === "int" && findThousands(column, reader) !== undefined;
+  return cells.map(
+    hasThousands || hasDecimalComma(cells, reader) ? toDecimalPoint : withoutGrouping,
+  );
 }
+
+/** Returns a column as numbers, with NaN for other cells. */
+export const columnNumbers = (column: ColumnRef, reader: TableReader): number[] =>
+  normalizedCells("number", column, reader).map((cell) => parseInputNumber(cell) ?? Number.NaN);
 
 const fitsType = (type: ValueType, column: ColumnRef, reader: TableReader): boolean =>
   normalizedCells(type, column, reader).every((cell) => convertText(cell, type) !== undefined);
@@ -93,26 +98,21 @@ const fitsType = (type: ValueType, column: ColumnRef, reader: TableReader): bool
 function readAs(type: ValueType, column: ColumnRef, reader: TableReader): unknown[] {
   const { path, rows, isPython } = reader;
   const cells = normalizedCells(type, column, reader);
-  const values = cells.map((cell, at) => {
+  return cells.map((cell, at) => {
     const value = convertText(cell, type, isPython);
     if (value !== undefined) return value;
     const quotedCell = JSON.stringify(rows[at]?.cells[column.at]);
     const reason = `${column.name} must be ${type === "int" ? "an" : "a"} ${type}, but is ${quotedCell}`;
     throw new TableError(path, rows[at]?.line, reason);
   });
-  if (type !== "text") warnOfThousands(column, reader);
-  return values;
 }
 
 function readInferred(column: ColumnRef, reader: TableReader): unknown[] {
   const rawTexts = rawCells(column, reader);
   const cells = numberCells(column, reader);
   if (cells === undefined) {
-    const warning = reader.isPython
-      ? pythonLiteralWarning(column, reader)
-      : javaScriptLiteralWarning(column, reader);
-    if (warning === undefined) warnOfTextColumn(column, reader);
-    else warn(column, warning, reader);
+    const message = literalText(column, reader) ?? mostlyNumbersText(column, reader);
+    if (message !== undefined) report(column, message, reader);
     return rawTexts.map((cell) => (cell === "n/a" ? null : cell));
   }
   const collidingCells = findSameNumber(cells, reader.isPython);
@@ -126,7 +126,7 @@ function readInferred(column: ColumnRef, reader: TableReader): unknown[] {
     const message = `has ${sample}, which was read as ${Number(sample)}`;
     warn(column, `${message}; ${typeAdvice("text", column, reader)}`, reader);
   }
-  warnOfThousands(column, reader);
+  reportThousands(column, reader);
   return cells.map((cell) => {
     const value = parseInputNumber(cell) ?? Number.NaN;
     return reader.isPython ? pythonNumber(value, cell) : value;
@@ -136,6 +136,9 @@ function readInferred(column: ColumnRef, reader: TableReader): unknown[] {
 const warn = ({ name }: ColumnRef, message: string, { path, onWarning }: TableReader): void =>
   onWarning(`${path}: ${name} ${message}`);
 
+const report = ({ name }: ColumnRef, message: string, { path, onAmbiguity }: TableReader): void =>
+  onAmbiguity({ text: `${path}: ${name} ${message}`, column: name });
+
 function typeAdvice(type: ValueType, { name }: ColumnRef, { advice }: TableReader): string {
   const assignment = `${name}=${type}`;
   const flag = `--type ${/^[\w=.-]+$/.test(assignment) ? assignment : JSON.stringify(assignment)}`;
@@ -143,19 +146,37 @@ function typeAdvice(type: ValueType, { name }: ColumnRef, { advice }: TableReade
   return `for ${type} values give ${advice === "shell" ? flag : option}`;
 }
 
-function javaScriptLiteralWarning(column: ColumnRef, reader: TableReader): string | undefined {
+/** A sheet that is saved as text keeps its errors. */
+function reportSheetError(column: ColumnRef, reader: TableReader): void {
+  const pattern = /^#(?:DIV\/0!|VALUE!|REF!|NUM!|NULL!|NAME\?)$/;
+  const row = reader.rows.find(({ cells }) => pattern.test(cells[column.at] as string));
+  if (row === undefined) return;
+  const advice = "correct it, or clear it if the value is missing";
+  report(column, `shows ${row.cells[column.at]} in line ${row.line}: ${advice}`, reader);
+}
+
+const literalText = (column: ColumnRef, reader: TableReader): string | undefined =>
+  (reader.isPython ? pythonLiteralText : javaScriptLiteralText)(column, reader);
+
+function javaScriptLiteralText(column: ColumnRef, reader: TableReader): string | undefined {
   const falseText = rawCells(column, reader).find(looksLikeFalse);
-  const advice = typeAdvice("boolean", column, reader);
-  return falseText && `stays text, and the text ${falseText} is truthy in JavaScript; ${advice}`;
+  const advice = `${typeAdvice("boolean", column, reader)}, ${typeAdvice("text", column, reader)}`;
+  return falseText && `has the text ${falseText}, which is truthy in JavaScript; ${advice}`;
 }
 
 /**
- * Returns a warning about text that looks like a Python value. `None`, `True` and `False` are not
- * converted, because existing functions compare them as strings.
+ * Describes text that looks like a Python value. `None`, `True` and `False` are not converted, because
+ * existing functions compare them as strings.
  */
-function pythonLiteralWarning(column: ColumnRef, reader: TableReader): string | undefined {
+function pythonLiteralText(column: ColumnRef, reader: TableReader): string | undefined {
   const cells = rawCells(column, reader);
   const textAdvice = typeAdvice("text", column, reader);
+  const tuple = cells.find(looksLikeTuple);
+  if (tuple !== undefined) {
+    const hint =
+      "give the rows as JSON Lines (--input rows.jsonl#rows), with lists such as [64,64]";
+    return `has ${tuple}, which arrives as text and not as a tuple; ${hint}; ${textAdvice}`;
+  }
   const constant = cells.find(looksLikePythonConstant);
   if (constant === undefined) {
     const longInteger = cells.find(
@@ -172,9 +193,9 @@ function pythonLiteralWarning(column: ColumnRef, reader: TableReader): string | 
   return `has ${constant}, which arrives as the text '${constant}'; ${hint}; ${textAdvice}`;
 }
 
-/** Warns about numbers stored as text. They look almost the same in a spreadsheet, and imports often produce them. */
-function warnOfNumbersAsText(column: ColumnRef, reader: TableReader): void {
-  const warning = reader.isPython ? pythonLiteralWarning(column, reader) : undefined;
+/** Reports numbers stored as text. They look almost the same in a spreadsheet, and imports often produce them. */
+function reportStoredText(column: ColumnRef, reader: TableReader): void {
+  const literal = literalText(column, reader);
   const presentCells = rawCells(column, reader).filter((cell) => !isMissingText(cell));
   // `007` and `1.10` are stored as text in order to keep their digits.
   const isIntended = (cell: string) =>
@@ -183,35 +204,41 @@ function warnOfNumbersAsText(column: ColumnRef, reader: TableReader): void {
     presentCells.length > 0 &&
     presentCells.every(looksLikeNumber) &&
     !presentCells.some(isIntended);
-  if (warning !== undefined) warn(column, warning, reader);
+  if (literal !== undefined) report(column, literal, reader);
   else if (areNumbers) {
     const hint = fitsType("number", column, reader)
       ? typeAdvice("number", column, reader)
       : "convert the cells to numbers there";
     const message = `stays text, since the workbook stores ${presentCells[0]} as text`;
-    warn(column, `${message}; ${hint}; ${typeAdvice("text", column, reader)}`, reader);
+    report(column, `${message}; ${hint}; ${typeAdvice("text", column, reader)}`, reader);
   }
 }
 
-/** Warns that `1.234` may mean 1234 in a file that uses decimal commas. */
-function warnOfThousands(column: ColumnRef, reader: TableReader): void {
-  if (!reader.hasCommas) return;
+/** Returns a cell such as `1.234`, if the file may have decimal commas and all points of the column may be groups. */
+function findThousands(column: ColumnRef, reader: TableReader): string | undefined {
+  if (!reader.hasCommas) return undefined;
   const presentCells = rawCells(column, reader).filter((cell) => !isMissingText(cell));
-  const example = presentCells.find((cell) => cell.includes("."));
-  if (
-    example === undefined ||
-    !presentCells.every((cell) => /^-?[1-9]\d{0,2}(\.\d{3})?$/.test(cell))
-  ) {
-    return;
-  }
-  const message =
-    `has ${example}, which was read as a fraction. If it is ${example.replace(".", "")}, ` +
-    "save the column without thousands separators";
-  warn(column, message, reader);
+  const mayBeGrouped = presentCells.every((cell) => /^-?(?:0|[1-9]\d{0,2}(\.\d{3})?)$/.test(cell));
+  return mayBeGrouped ? presentCells.find((cell) => cell.includes(".")) : undefined;
 }
 
-/** Warns if a mostly numeric column stays text. One typo can cause that, and `"34" + 1` is then `"341"`. */
-function warnOfTextColumn(column: ColumnRef, reader: TableReader): void {
+function reportThousands(column: ColumnRef, reader: TableReader): void {
+  const example = findThousands(column, reader);
+  if (example === undefined) return;
+  const has = (pattern: RegExp) =>
+    reader.rows.some(({ cells }) => cells.some((cell) => pattern.test(cell)));
+  // Another column may show that the file has decimal points.
+  if (has(/^-?(?:0\.\d+|\d+\.(?:\d\d?|\d{4,}))$/) && !has(/^-?[\d.]+,\d+$/)) return;
+  const advice = `${typeAdvice("float", column, reader)}, ${typeAdvice("int", column, reader)}`;
+  report(
+    column,
+    `has ${example}, which may be a fraction or ${example.replace(".", "")}; ${advice}`,
+    reader,
+  );
+}
+
+/** Describes a mostly numeric column that stays text. One typo can cause that, and `"34" + 1` is then `"341"`. */
+function mostlyNumbersText(column: ColumnRef, reader: TableReader): string | undefined {
   const getCell = ({ cells }: Line) => cells[column.at] as string;
   const presentRows = reader.rows.filter((row) => !isMissingText(getCell(row)));
   const unparsedRows = presentRows.filter((row) => parseInputNumber(getCell(row)) === undefined);
@@ -219,13 +246,13 @@ function warnOfTextColumn(column: ColumnRef, reader: TableReader): void {
   // Ids are meant to be text.
   const areIds = unparsedRows.every((row) => /^\d+$/.test(getCell(row)));
   const [first = unparsedRows[0]] = textRows;
-  if (first === undefined || textRows.length > presentRows.length / 2 || areIds) return;
+  if (first === undefined || textRows.length > presentRows.length / 2 || areIds) return undefined;
   const advice =
     textRows.length > 0
       ? mixedAdvice(column, reader)
       : ". Save it as plain numbers, such as -1250.5";
   const location = `line ${first.line} says ${JSON.stringify(getCell(first))}`;
-  warn(column, `stays text, though most of it is numbers: ${location}${advice}`, reader);
+  return `stays text, though most of it is numbers: ${location}${advice}; ${typeAdvice("text", column, reader)}`;
 }
 
 /**
@@ -233,27 +260,10 @@ function warnOfTextColumn(column: ColumnRef, reader: TableReader): void {
  * cannot do that, because it has only one type.
  */
 function mixedAdvice({ name }: ColumnRef, { advice }: TableReader): string {
-  if (advice !== "shell") return "";
+  if (advice !== "shell") return ". Correct that cell";
   const input = /^[A-Za-z_]\w*$/.test(name) ? name : "NAME";
   return (
     ". Correct that cell; or, to mix numbers and text, give the rows as JSON Lines " +
     `(--input rows.jsonl#rows) or the values as a list (--input ${input}=auto,0.5)`
-  );
-}
-
-/** Warns if the last row seems to sum up the others. */
-export function warnOfTotalRow(columns: readonly ColumnRef[], reader: TableReader): void {
-  const { path, rows, onWarning } = reader;
-  const columnNumbers = (column: ColumnRef) =>
-    normalizedCells("number", column, reader).map((cell) => parseInputNumber(cell) ?? Number.NaN);
-  if (!endsWithTotal(rows, () => columns.map(columnNumbers))) return;
-  const { line, cells } = rows.at(-1) as Line;
-  const rowPreview = shortenMiddle(
-    cells.filter((cell) => cell !== "").join(", "),
-    tableLimits.rowChars,
-  );
-  onWarning(
-    `${path}: line ${line} (${rowPreview}) looks like a total, but is read as a row like the others; ` +
-      "delete it if it is one",
   );
 }

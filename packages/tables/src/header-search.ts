@@ -42,7 +42,7 @@ export function differsOnlyInDigits(name: string, value = ""): boolean {
 
 const nonEmptyCells = ({ cells }: Line): string[] => cells.filter((cell) => cell !== "");
 
-const isNumber = (cell: string): boolean =>
+export const isNumber = (cell: string): boolean =>
   !isMissingText(cell) && (parseInputNumber(cell) !== undefined || looksLikeNumber(cell));
 
 /** Matches `# comment` and `Key:,value`. A `#` by itself is a common name for a column of row numbers. */
@@ -58,7 +58,7 @@ export const isName = (cell: string): boolean =>
 const hasOnlyNames = (line: Line): boolean =>
   nonEmptyCells(line).length > 1 && nonEmptyCells(line).every(isName) && !isCommentLine(line);
 
-function isNumericColumn(rows: readonly Line[], at: number): boolean {
+export function isNumericColumn(rows: readonly Line[], at: number): boolean {
   const hasNumber = ({ cells }: Line) => isNumber(cells[at] ?? "");
   return (
     rows.every((row) => hasNumber(row) || isMissingText(row.cells[at] ?? "")) &&

@@ -1,8 +1,9 @@
 // Reads input tables from CSV, TSV and Excel files.
+export { tableAmbiguities } from "./ambiguities.js";
 export {
   type ReadTableOptions,
+  readInputTable,
   readTable,
-  readTableForPython,
   type TableRow,
 } from "./read-table.js";
-export { TableError } from "./table-cells.js";
+export { type Ambiguity, TableError } from "./table-cells.js";

@@ -13,6 +13,12 @@ export const tableLimits = Object.freeze({
   sheetCells: 20_000_000,
   /** Maximum number of non-empty lines above a header. */
   linesAboveHeader: 1_000,
+  /** Maximum number of rows of units below a header. */
+  unitRows: 3,
+  /** Maximum number of totals and other statistics below a table. */
+  summaryRows: 20,
+  /** Lines that a message about totals, units and comments names. */
+  listedLines: 5,
   /** Characters of a row in a warning. */
   rowChars: 60,
 });

@@ -3,7 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { type ReadTableOptions, readTable } from "./read-table.js";
+import { type ReadTableOptions, readInputTable, type TableRow } from "./read-table.js";
+import type { Ambiguity } from "./table-cells.js";
 
 type Options = ReadTableOptions & { name?: string };
 
@@ -15,7 +16,9 @@ function read(content: string | Buffer, options: Options = {}) {
   const warnings: string[] = [];
   const onWarning = (message: string) => void warnings.push(message.replace(`${folder}/`, ""));
   try {
-    return { rows: readTable(join(folder, name), { ...rest, onWarning }), warnings };
+    const rules = { isPython: false, onAmbiguity: ({ text }: Ambiguity) => onWarning(text) };
+    const found = readInputTable(join(folder, name), { ...rest, onWarning }, rules);
+    return { rows: found as TableRow[], warnings };
   } catch (error) {
     (error as Error).message = (error as Error).message.replace(`${folder}/`, "");
     throw error;
@@ -84,15 +87,15 @@ it("keeps cells as text with the texts option, but normalizes decimal commas", (
 it("warns about ambiguous values and encodings", () => {
   const warningsOf = (content: string | Buffer) => read(content).warnings;
   expect(warningsOf("id,age\na,34\nb,35\nc,34y\n")).toEqual([
-    't.csv: age stays text, though most of it is numbers: line 4 says "34y"',
+    expect.stringContaining(
+      't.csv: age stays text, though most of it is numbers: line 4 says "34y"',
+    ),
   ]);
   expect(read("mf\nsqrt\n0.5\n1.0\n", { advice: "shell" }).warnings[0]).toMatch(
     /rows\.jsonl#rows.*--input mf=/,
   );
   expect(warningsOf("id\tage\na\t34,5\nb\t35,1\n")[0]).toContain('line 2 says "34,5"');
-  expect(warningsOf("id;mm\na;1.234\nb;17\n")[0]).toContain(
-    "If it is 1234, save the column without",
-  );
+  expect(warningsOf("id;mm\na;1.234\nb;17\n")[0]).toContain("may be a fraction or 1234");
   expect(warningsOf(Buffer.from("id,age\nJos\xe9,34\n", "latin1"))[0]).toContain('says "José,34"');
 });
 
@@ -139,8 +142,7 @@ it("keeps a column as text if two of its values would become one number", () => 
 it("reads infinity, and booleans where their type is stated", () => {
   const table = "id,limit,ok\n007,inf,TRUE\n008,-Inf,FALSE\n009,2,NA\n";
   expect(read(table).warnings).toEqual([
-    "t.csv: ok stays text, and the text FALSE is truthy in JavaScript; " +
-      'for boolean values give types: { "ok": "boolean" }',
+    expect.stringMatching(/ok has the text FALSE, .* types: \{ "ok": "boolean" \}/),
   ]);
   expect(rows(table, { types: { id: "number", ok: "boolean" } })).toEqual([
     { id: 7, limit: Infinity, ok: true },
@@ -196,20 +198,6 @@ it("names the word among numbers with decimal commas, and takes no date or addre
     expect.stringContaining('line 4 says "ca. 2"'),
   ]);
   expect(rows("day;iso;ip;v\n01.02.2024;2024-02-01;10.0.0.1;1.2.3\n")).toHaveLength(1);
-});
-
-it.each([
-  ["Total,7,", true],
-  ["Gesamt:,,", true],
-  [",7,", true],
-  ["Mean,3.5,", true],
-  ["mean,9,x", false],
-  ["c,7,x", false],
-  ["Total Recall,9,x", false],
-])("the last row %s looks like a total: %s", (last, isTotal) => {
-  const { rows: found, warnings } = read(`id,n,note\na,3,x\nb,4,x\n${last}\n`);
-  expect(found).toHaveLength(3);
-  expect(warnings).toEqual(isTotal ? [expect.stringMatching(/line 4 .* looks like a total/)] : []);
 });
 
 it.each([
@@ -273,12 +261,12 @@ it("keeps the first line as the header whenever the rows fit it", () => {
   ]);
 });
 
-it("warns if the header looks like a comment above another header", () => {
-  expect(read(`# exported, unchecked\n${csv}`).warnings[0]).toMatch(
-    /line 1 is read as the header, but looks like a comment/,
-  );
-  expect(read("# my subjects\nsubject\ns1\n").warnings[0]).toContain("looks like a comment");
-  expect(rows("# x,y\n1,2\n")).toEqual([{ "# x": 1, y: 2 }]);
+it("reads 1.234 as the stated type, or as the other columns show", () => {
+  const table = "id;mm\na;1.234\nb;17\n";
+  expect(rows(table, { types: { mm: "int" } })[0]?.mm).toBe(1234);
+  expect(rows(table, { types: { mm: "float" } })[0]?.mm).toBe(1.234);
+  expect(rows("p;mm\n0.5;1.234\n")).toEqual([{ p: 0.5, mm: 1.234 }]);
+  expect(rows(table, { usesColumn: (name) => name === "id" })).toHaveLength(2);
 });
 
 it("counts the skipped lines in later messages", () => {

@@ -3,10 +3,19 @@
 
 import { type ValueType, valueTypes } from "@acme/config";
 import { ArgumentError, checkOptions, expectKind } from "@acme/protocol";
-import { pluralize } from "@acme/runtime/text";
-import { type ColumnRef, readColumn, type TableReader, warnOfTotalRow } from "./column-values.js";
-import { differsOnlyInDigits, headerNote, isName } from "./header-search.js";
-import { type Line, type ReadCallbacks, TableError, type TableFile } from "./table-cells.js";
+import { pluralize, shortenMiddle } from "@acme/runtime/text";
+import { rememberAmbiguities } from "./ambiguities.js";
+import { type ColumnRef, columnNumbers, readColumn, type TableReader } from "./column-values.js";
+import { differsOnlyInDigits, headerNote } from "./header-search.js";
+import { tableLimits } from "./limits.js";
+import { findStrayLines } from "./stray-rows.js";
+import {
+  type Ambiguity,
+  type Line,
+  type ReadCallbacks,
+  TableError,
+  type TableFile,
+} from "./table-cells.js";
 import { openTableFile } from "./table-file.js";
 
 /** One table row, with a field per column. */
@@ -21,8 +30,8 @@ export interface ReadTableOptions {
   /** Receives warnings about ambiguous values; default: a process warning. */
   readonly onWarning?: ((message: string) => void) | undefined;
   /**
-   * Whether a column will be used; default: all are. A workbook's formula without a stored value is an
-   * error in a used column, and a warning in the others.
+   * Whether a column will be used; default: all are. Ambiguous values, and a workbook's formulas without
+   * a stored value, are errors only in used columns.
    */
   readonly usesColumn?: ((name: string) => boolean) | undefined;
   /** Whether warnings suggest API options (`"program"`, the default) or flags of `acme map` (`"shell"`). */
@@ -47,6 +56,10 @@ const optionNames = Object.keys({
  * semicolons, `12,5` is a number. Missing values (`n/a`, `NA`, `NaN`, empty) are NaN in numeric columns; elsewhere
  * `n/a` is null. Tables from `acme results --table` keep their types, and their formula escapes are removed.
  *
+ * Values that are ambiguous, such as `FALSE` or a typo among numbers, and lines that look like a total, units or a
+ * comment, get a warning here, and the program's maps then throw an `AmbiguityError`. Give `types`, or add `#all-rows`
+ * to the path if every line is meant.
+ *
  * @throws TableError with file and line; file system errors
  * @example
  * ```ts
@@ -58,15 +71,26 @@ export function readTable<Row extends object = TableRow>(
   path: string,
   options: ReadTableOptions = {},
 ): Row[] {
-  return readRows(path, options, false) as Row[];
+  const ambiguities: Ambiguity[] = [];
+  const onAmbiguity = (ambiguity: Ambiguity) => {
+    ambiguities.push(ambiguity);
+    (options.onWarning ?? warn)(ambiguity.text);
+  };
+  const rows = readInputTable(path, options, { isPython: false, onAmbiguity });
+  rememberAmbiguities(path, ambiguities);
+  return rows as Row[];
 }
 
-/** @internal For `acme map`: the rows of {@link readTable}, in which `1.0` stays a float for Python. */
-export const readTableForPython = (path: string, options: ReadTableOptions): object[] =>
-  readRows(path, options, true);
+/** Ends the path of a table in which every line below the first is meant as a row. */
+const allRowsSuffix = "#all-rows";
 
-function readRows(path: string, options: ReadTableOptions, isPython: boolean): object[] {
-  expectKind(["the file of readTable()", path], "text", 'readTable("subjects.csv")');
+/** @internal For `acme map`: the rows of {@link readTable}. With `isPython`, `1.0` stays a float. */
+export function readInputTable(
+  source: string,
+  options: ReadTableOptions,
+  { isPython, onAmbiguity }: Pick<TableReader, "isPython" | "onAmbiguity">,
+): object[] {
+  expectKind(["the file of readTable()", source], "text", 'readTable("subjects.csv")');
   checkOptions(optionNames, options);
   const { texts = false, types = {}, onWarning = warn, usesColumn = () => true, advice } = options;
   const explicitTypes = new Map(Object.entries(types));
@@ -74,8 +98,10 @@ function readRows(path: string, options: ReadTableOptions, isPython: boolean): o
     if (valueTypes.includes(type)) continue;
     throw new ArgumentError(`the type of ${name} is ${type}: give ${valueTypes.join(", ")}`);
   }
-  const { header, rows, named, format } = readLayout(path, { onWarning, usesColumn });
-  const reader = { ...format, path, rows, texts, onWarning, advice, isPython };
+  const takesAllRows = source.endsWith(allRowsSuffix);
+  const path = takesAllRows ? source.slice(0, -allRowsSuffix.length) : source;
+  const { header, rows, named, format } = readLayout(path, { onWarning, onAmbiguity, usesColumn });
+  const reader = { ...format, path, rows, texts, onWarning, onAmbiguity, advice, isPython };
   const columns = [...rowNameColumns(header, reader), ...named];
   // Allow unknown column names on the command line, where `--type` may refer to another input.
   const unknownName = [...explicitTypes.keys()].find(
@@ -89,13 +115,35 @@ function readRows(path: string, options: ReadTableOptions, isPython: boolean): o
       `types names ${unknownName}, but the columns are ${names}`,
     );
   }
-  const columnValues = columns.map((column) =>
-    readColumn(column, explicitTypes.get(column.name), reader),
-  );
-  warnOfTotalRow(columns, reader);
+  const stray = takesAllRows ? undefined : strayLinesText(header, columns, reader);
+  if (stray !== undefined) onAmbiguity({ text: stray });
+  const columnValues = columns.map((column) => {
+    // Stray lines have words among the numbers, which need no message of their own.
+    const isSilent = stray !== undefined || !usesColumn(column.name);
+    const columnReader = isSilent ? { ...reader, onAmbiguity: () => {} } : reader;
+    return readColumn(column, explicitTypes.get(column.name), columnReader);
+  });
   return rows.map((_, row) => {
     return Object.fromEntries(columns.map(({ name }, at) => [name, columnValues[at]?.[row]]));
   });
+}
+
+function strayLinesText(header: Line, columns: readonly ColumnRef[], reader: TableReader) {
+  const { path, rows } = reader;
+  const lines = findStrayLines(header, rows, (some) =>
+    columns.map((column) => columnNumbers(column, { ...reader, rows: some })),
+  );
+  if (lines.length === 0) return undefined;
+  const findings = lines.slice(0, tableLimits.listedLines).map(({ line, cells, kind }) => {
+    const preview = shortenMiddle(cells.filter(Boolean).join(", "), tableLimits.rowChars);
+    return `line ${line} (${preview}) looks like ${kind}`;
+  });
+  if (lines.length > findings.length) findings.push(`and ${lines.length - findings.length} more`);
+  const role = lines[0]?.line === header.line ? "the header" : "data";
+  return (
+    `${path}: ${findings.join(", ")}. Delete ${lines.length === 1 ? "that line" : "those lines"}; or, if ` +
+    `meant as ${role}, give the table as ${JSON.stringify(path + allRowsSuffix)}`
+  );
 }
 
 /** A table whose rows fit its header. */
@@ -109,30 +157,29 @@ interface Layout {
 /** Takes the first line as the header, and looks for another only if the table is malformed with that one. */
 function readLayout(path: string, callbacks: ReadCallbacks): Layout {
   const source = openTableFile(path, callbacks.onWarning);
-  const readFrom = (firstLine: number, onWarning: ReadCallbacks["onWarning"]): Layout => {
-    const { lines, ...format } = source.read(firstLine, { ...callbacks, onWarning });
+  const readFrom = (firstLine: number, listeners: ReadCallbacks): Layout => {
+    const { lines, ...format } = source.read(firstLine, listeners);
     const [header, ...rows] = lines;
     if (header === undefined) throw new TableError(path, undefined, "the file is empty");
     return { header, rows, named: validatedColumns(path, header, rows), format };
   };
   // Warnings are held back, because those of a refused attempt may name the wrong columns.
   const warnings: string[] = [];
+  const ambiguities: Ambiguity[] = [];
   let layout: Layout;
   try {
-    layout = readFrom(1, (message) => warnings.push(message));
+    layout = readFrom(1, {
+      ...callbacks,
+      onWarning: (message) => warnings.push(message),
+      onAmbiguity: (ambiguity) => ambiguities.push(ambiguity),
+    });
   } catch (error) {
     const header = error instanceof TableError ? source.findHeader() : undefined;
     if (header === undefined) throw error;
     callbacks.onWarning(`${path}: ${headerNote(header)}`);
-    return readFrom(header.line, callbacks.onWarning);
+    return readFrom(header.line, callbacks);
   }
-  // A comment with as many separators as the table is a valid header, and so is NumPy's `# x,y`.
-  const { header, rows } = layout;
-  if (/^#./.test(header.cells[0] ?? "") && rows[0]?.cells.every(isName)) {
-    callbacks.onWarning(
-      `${path}: line ${header.line} is read as the header, but looks like a comment; if it is one, remove it`,
-    );
-  }
+  for (const ambiguity of ambiguities) callbacks.onAmbiguity(ambiguity);
   for (const message of warnings) callbacks.onWarning(message);
   return layout;
 }

@@ -138,8 +138,8 @@ function reportMissingValues(
     const location = `cell ${formatCellAddress(cell)}${name === undefined ? "" : ` (${name})`}`;
     const isUsed = name !== undefined && callbacks.usesColumn(name);
     if (cell.kind === "error") {
-      if (isUsed)
-        callbacks.onWarning(`${file}: ${location} shows ${cell.text}, which is read as empty`);
+      const text = `${file}: ${location} shows ${cell.text}: correct it, or clear it if the value is missing`;
+      if (isUsed) callbacks.onAmbiguity({ text, column: name });
       continue;
     }
     const problem = `${location} has a formula without a stored value`;

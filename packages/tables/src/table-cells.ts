@@ -34,9 +34,18 @@ export interface TableFile {
   readonly isWorkbook?: boolean;
 }
 
+/** @internal Values that were probably not meant as they are read. A map does not begin calls with them. */
+export interface Ambiguity {
+  /** Names the cause, and how to say what is meant. */
+  readonly text: string;
+  /** Set if only calls that use this column are affected. */
+  readonly column?: string | undefined;
+}
+
 /** The callbacks that a table reader gets from its caller. */
 export interface ReadCallbacks {
   readonly onWarning: (message: string) => void;
+  readonly onAmbiguity: (ambiguity: Ambiguity) => void;
   readonly usesColumn: (name: string) => boolean;
 }
 

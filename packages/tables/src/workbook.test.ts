@@ -5,7 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { strToU8, zipSync } from "fflate";
 import { expect, it, onTestFinished } from "vitest";
-import { type ReadTableOptions, readTable } from "./read-table.js";
+import { type ReadTableOptions, readInputTable, type TableRow } from "./read-table.js";
+import type { Ambiguity } from "./table-cells.js";
 
 interface Book {
   /** By name: the XML inside `worksheet`. Names that begin with `_` are hidden. */
@@ -59,7 +60,9 @@ function read(book: Book | Buffer | string, options: ReadTableOptions = {}, shee
   writeFileSync(join(folder, "t.xlsx"), Buffer.isBuffer(whole) ? whole : archiveOf(whole));
   const warnings: string[] = [];
   const onWarning = (message: string) => void warnings.push(message.replace(`${folder}/`, ""));
-  return { rows: readTable(join(folder, `t.xlsx${sheet}`), { ...options, onWarning }), warnings };
+  const rules = { isPython: false, onAmbiguity: ({ text }: Ambiguity) => onWarning(text) };
+  const rows = readInputTable(join(folder, `t.xlsx${sheet}`), { ...options, onWarning }, rules);
+  return { rows: rows as TableRow[], warnings };
 }
 
 it("reads the first visible sheet, or the one that is named", () => {
@@ -194,7 +197,7 @@ it("reads stored results of formulas, and warns of errors and hidden rows", () =
       { a: Number.NaN, b: "x" },
     ],
     warnings: [
-      "t.xlsx: cell A3 (a) shows #DIV/0!, which is read as empty",
+      expect.stringContaining("t.xlsx: cell A3 (a) shows #DIV/0!: correct it"),
       expect.stringContaining("hidden or filtered out are read too (1 row, first row 3)"),
     ],
   });
@@ -215,7 +218,7 @@ it.each(["", merged("A1:C2")])("finds the header below a title %s", (merges) => 
     ],
     warnings: [
       "t.xlsx: line 4 (id, age, ok) is read as the header, and lines 1 to 3 are skipped",
-      "t.xlsx: cell B6 (age) shows #N/A, which is read as empty",
+      expect.stringContaining("t.xlsx: cell B6 (age) shows #N/A: correct it"),
     ],
   });
 });

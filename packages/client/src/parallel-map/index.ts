@@ -51,6 +51,7 @@ export { keepWorkersWarm } from "./dispatch/local-workers.js";
 export { SharedCluster } from "./dispatch/shared-cluster.js";
 export { DiskFullError } from "./errors/disk-full.js";
 export {
+  AmbiguityError,
   CallKilledError,
   ClosedRunError,
   CodeChangedError,

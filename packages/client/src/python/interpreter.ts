@@ -20,8 +20,10 @@ export interface SignatureQuery {
 /** The answer of `check_call.py`. Its texts are empty if all is well. */
 export interface CallsAnswer {
   readonly problem?: string;
-  readonly warning?: string;
+  readonly ambiguity?: string;
   readonly names?: readonly string[];
+  /** For each parameter that could get a dict, the keys that are read; null if it is used in other ways too. */
+  readonly keys?: Readonly<Record<string, readonly string[] | null>>;
 }
 
 interface Interpreter {

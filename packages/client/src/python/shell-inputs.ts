@@ -3,7 +3,6 @@
 // accepts those names, and `checkShellInputs` reports Python's answer.
 
 import { pythonProcessLimits } from "@acme/calls";
-import { standardError } from "@acme/runtime";
 import { isPlainObject } from "@acme/runtime/values";
 import { ArgumentError } from "../errors.js";
 import type { AnyFunction } from "../graph/task-batch.js";
@@ -54,33 +53,34 @@ export function shellInputsQuery(
   return shapes.some((shape) => shape.some(isPlainObject)) ? { shapes } : undefined;
 }
 
-/** Prevents a second warning when a map is checked again after its trial calls. */
-const warnedFunctions = new WeakSet<PythonFunctionInfo>();
+const misspeltInputs = new WeakMap<PythonFunctionInfo, string | undefined>();
+
+/** Describes a name that looked misspelt to the last {@link checkShellInputs}. */
+export const misspeltInput = (info: PythonFunctionInfo): string | undefined =>
+  misspeltInputs.get(info);
 
 /**
- * Reports Python's answer to {@link shellInputsQuery}, and warns about names that look misspelt. Does
- * nothing without an answer, as when the module can be imported only on compute nodes.
+ * Reports Python's answer to {@link shellInputsQuery}. Does nothing
+ * without an answer, as when the module can be imported only on compute nodes.
  *
  * @throws ArgumentError if the calls are certain to fail
  */
 export function checkShellInputs(
   info: PythonFunctionInfo,
-  { problem, warning }: CallsAnswer = {},
+  { problem, ambiguity }: CallsAnswer = {},
 ): void {
   if (problem) throw new ArgumentError(problem);
-  if (!warning || warnedFunctions.has(info)) return;
-  warnedFunctions.add(info);
-  standardError.write(`acme: WARNING: ${warning}\n`);
+  misspeltInputs.set(info, ambiguity);
 }
 
-/** Returns a function's parameter names, or undefined if they cannot be determined on this machine. */
+/** Describes a function's parameters, as far as they can be determined on this machine. */
 export async function pythonParameters(
   info: PythonFunctionInfo,
   python: string | true,
-): Promise<readonly string[] | undefined> {
+): Promise<Pick<CallsAnswer, "names" | "keys">> {
   const cwd = process.cwd();
   const search = { mayBeRemote: true, needsModule: false, isStored: false, cwd };
-  return (await findInterpreter(python, info, { ...search, query: {} })).calls?.names;
+  return (await findInterpreter(python, info, { ...search, query: {} })).calls ?? {};
 }
 
 /** Returns the distinct argument shapes of the first calls, with all values replaced by 0. */

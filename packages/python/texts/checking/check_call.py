@@ -24,7 +24,7 @@ Request = Mapping[str, Any]
 Definition = (ast.FunctionDef, ast.AsyncFunctionDef)
 
 
-#: How alike a key and a parameter must be for a warning; "rho" is not a misspelt "row".
+#: How alike a key and a parameter must be for a stop; "rho" is not a misspelt "row".
 NEAR_MISS = 0.75
 
 
@@ -33,7 +33,7 @@ def answer(request: Request) -> Mapping[str, object]:
 
 
 def verdict_of(request: Request) -> dict[str, str]:
-    """A ``problem`` if the calls are certain to fail, a ``warning`` if a name looks misspelt."""
+    """A ``problem`` if the calls are certain to fail, an ``ambiguity`` if a name looks misspelt."""
     outline, is_plain = _outline(request)
     if outline is not None:
         verdict = _verdict(outline, request)
@@ -42,17 +42,62 @@ def verdict_of(request: Request) -> dict[str, str]:
     return _verdict(_imported(request), request)
 
 
-def parameters_of(request: Request) -> dict[str, list[str]]:
-    """Returns the parameter names of the function and its decorators."""
+def parameters_of(request: Request) -> dict[str, object]:
+    """Returns the parameter names of the function and its decorators, and the keys that it reads."""
     outline, is_plain = _outline(request)
     function = outline if outline is not None and is_plain else _imported(request)
     layers = rules.with_wrapped(rules.layers_of(function))
-    return {"names": [one.name for layer in layers for one in rules.named_parameters(layer)]}
+    names = [one.name for layer in layers for one in rules.named_parameters(layer)]
+    body = _body(request)
+    if not is_plain or any(isinstance(node, ast.Name) and node.id == "locals" for node in body):
+        return {"names": names}
+    parameters = inspect.signature(function).parameters.values()
+    required = [one.name for one in parameters if one.default is one.empty]
+    return {"names": names, "keys": {name: _only_keys(body, name) for name in required}}
 
 
 def _verdict(function: Function, request: Request) -> dict[str, str]:
     problem = _mismatch(function, request)
-    return {"problem": problem, "warning": "" if problem else _near_miss(function, request)}
+    return {"problem": problem, "ambiguity": "" if problem else _near_miss(function, request)}
+
+
+def _body(request: Request) -> list[ast.AST]:
+    """Returns all nodes of the function's definition; none if the source lacks it."""
+    tree = ast.parse(request.get("text", ""))
+    found = [one for one in tree.body if getattr(one, "name", None) == request["name"]]
+    return [node for definition in found for node in ast.walk(definition)]
+
+
+def _keys(body: list[ast.AST], name: str) -> list[str]:
+    """Returns the key of each ``name["key"]`` and ``name.get("key")``."""
+    keys = []
+    for node in body:
+        if isinstance(node, ast.Subscript):
+            owner, key = node.value, node.slice
+        elif isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) and node.args:
+            if node.func.attr != "get":
+                continue
+            owner, key = node.func.value, node.args[0]
+        else:
+            continue
+        is_owner = isinstance(owner, ast.Name) and owner.id == name
+        if is_owner and isinstance(key, ast.Constant) and isinstance(key.value, str):
+            keys.append(key.value)
+    return keys
+
+
+def _only_keys(body: list[ast.AST], name: str) -> list[str] | None:
+    """Returns the keys that are read of a variable, or None if it has other uses too."""
+    keys = _keys(body, name)
+    uses = [node for node in body if isinstance(node, ast.Name) and node.id == name]
+    return keys if len(keys) == len(uses) else None
+
+
+def _is_used_as_dict(body: list[ast.AST], name: str) -> bool:
+    spread = [node.value for node in body if isinstance(node, ast.keyword) and node.arg is None]
+    methods = ("get", "items", "keys", "values")
+    owners = [one.value for one in body if isinstance(one, ast.Attribute) and one.attr in methods]
+    return bool(_keys(body, name)) or any(getattr(one, "id", "") == name for one in spread + owners)
 
 
 def _outline(request: Request) -> tuple[Function | None, bool]:
@@ -114,7 +159,8 @@ def _mismatch(function: Function, request: Request) -> str:
 
 
 def _near_miss(function: Function, request: Request) -> str:
-    """Returns a warning if a dict is passed whole but one of its keys resembles a parameter."""
+    """Describes a dict that is passed whole although one of its keys resembles a parameter."""
+    body = _body(request)
     layers = rules.layers_of(function)
     signature = rules.signature_of(layers[-1])
     for shape in request["shapes"]:
@@ -122,12 +168,15 @@ def _near_miss(function: Function, request: Request) -> str:
         options = sorted(rules.wrapper_options(layers) - keywords.keys())
         first_named = len(shape) - request["keywords"][rules.NAMED_ARGUMENTS]
         for receiver, named, unset in rules.whole_dicts(signature, args, keywords, first_named):
-            keys = {key.lower(): key for key in named if key not in signature.parameters}
-            for name in [one for one in [receiver, *unset, *options] if one not in named]:
+            meant = {*signature.parameters, *_keys(body, receiver)}
+            keys = {key.lower(): key for key in named if key not in meant}
+            receivers = [] if _is_used_as_dict(body, receiver) else [receiver]
+            for name in [one for one in [*receivers, *unset, *options] if one not in named]:
                 for near in difflib.get_close_matches(name.lower(), keys, 1, NEAR_MISS):
                     return (
                         f"{request['name']}() gets {', '.join(named)} as one dict in its parameter "
-                        f"{receiver}. Did you mean {name} instead of {keys[near]}?"
+                        f"{receiver}. Did you mean {name} instead of {keys[near]}? Then rename "
+                        f"the input; or, if the dict is meant, rename the parameter {name}"
                     )
     return ""
 

@@ -404,6 +404,7 @@ const withoutFlag = {
   onProgress: {},
   handleSignals: {},
   inputWarnings: {},
+  inputAmbiguities: {},
   inputFiles: {},
   keepsJobs: {},
 } satisfies Group;

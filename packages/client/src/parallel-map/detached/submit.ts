@@ -91,7 +91,7 @@ export async function detachRun(
   const folder = await RunSession.open(definition);
   // As in an attached run, `--quiet` does not hide these warnings.
   if (options.progress !== false || (options.advice ?? "program") !== "program") {
-    for (const text of folder.idiomWarnings) standardError.write(`acme: WARNING: ${text}\n`);
+    for (const text of folder.codeWarnings) standardError.write(`acme: WARNING: ${text}\n`);
   }
   let submitted: SubmittedRun;
   try {
@@ -274,6 +274,7 @@ function createRequest(
   const {
     resume,
     inputWarnings,
+    inputAmbiguities,
     inputFiles,
     attributes,
     resultShape,

@@ -12,6 +12,23 @@ import {
   type Wording,
 } from "@acme/runtime/text";
 
+/**
+ * Thrown before any call if a map's inputs or code were probably not meant as they would run, such as a table's total
+ * that would become a call. Each reason says how to state what is meant.
+ */
+export class AmbiguityError extends AcmeError {
+  readonly code = "AMBIGUOUS";
+  /** What is ambiguous, each with its remedy. */
+  readonly reasons: readonly string[];
+
+  constructor(reasons: readonly string[]) {
+    super(
+      `no call was made, because${reasons.length === 1 ? " " : ":\n  "}${reasons.join("\n  ")}`,
+    );
+    this.reasons = reasons;
+  }
+}
+
 /** A failed call of a map. */
 export interface MapFailure {
   /** Position of the call among the inputs. */

@@ -1,5 +1,5 @@
 // Determines, without running any call, whether a map uses a table column. If in doubt, the column counts as used.
-// `usesColumn` asks whether the code may read the column at all, and `namesColumn` whether it asks for it by name.
+// `usesColumn` asks whether the code may read the column at all, and `columnUses` also how, and for Python.
 
 import { keyOf } from "@acme/calls";
 import { parametersOf } from "@acme/serialize";
@@ -15,8 +15,10 @@ import { pythonParameters } from "../../python/shell-inputs.js";
  */
 export function usesColumn(fn: object, input: number | string, column: string): boolean {
   const spec = commandSpec(fn);
-  if (spec === undefined)
-    return input !== 0 || (firstParameterPattern(fn)?.includes(column) ?? true);
+  if (spec === undefined) {
+    const isUnknown = typeof input === "string" || getPythonInfo(fn) !== undefined;
+    return isUnknown || (fieldsText(fn, input)?.includes(column) ?? true);
+  }
   const { needs = [], makes = [] } = spec.files ?? {};
   const isColumn = (field?: string) => !field || keyOf({ [column]: "" }, field) !== undefined;
   return [...allTemplates(spec), ...needs, ...makes].flat().some((part) => {
@@ -27,34 +29,91 @@ export function usesColumn(fn: object, input: number | string, column: string): 
   });
 }
 
-/**
- * @internal Whether a program's placeholders or a function's parameters name a column. A parameter that takes the
- * whole row does not.
- *
- * @param place - `at`: the position of the argument; `field`: the named input whose rows have the column
- * @param python - the interpreter of a Python function
- */
-export async function namesColumn(
-  fn: object,
-  column: string,
-  { at, field }: { readonly at: number; readonly field: string | undefined },
-  python: string | true,
-): Promise<boolean> {
-  if (commandSpec(fn) !== undefined) return usesColumn(fn, field ?? at, column);
+/** `at`: the position of an argument; `field`: the named input whose rows have the column. */
+interface ColumnPlace {
+  readonly at: number;
+  readonly field: string | undefined;
+}
+
+/** @internal How a program or function uses the columns of its inputs. */
+export interface ColumnUses {
+  /** Whether a placeholder or parameter names the column. A parameter that takes the whole row does not. */
+  names(column: string, place: ColumnPlace): boolean;
+  /** Whether the function is seen to read the column from a whole row. */
+  readsFromRow(column: string, place: ColumnPlace): boolean;
+  /** False only if a Python function is certain to ignore a column. {@link usesColumn} answers for other code. */
+  mayUse(column: string, inputNames: ReadonlySet<string>): boolean;
+}
+
+/** @internal Starts Python for a Python function, with the interpreter `python`. */
+export async function columnUses(fn: object, python: string | true): Promise<ColumnUses> {
   const info = getPythonInfo(fn);
-  if (info !== undefined) return (await pythonParameters(info, python))?.includes(column) ?? true;
+  if (info !== undefined) {
+    const { names, keys } = await pythonParameters(info, python);
+    const parameters = Object.entries(keys ?? {});
+    const readsFromRow = (column: string) => parameters.some(([, read]) => read?.includes(column));
+    const isNamed = (column: string) => names?.includes(column) ?? true;
+    const mayUse = (column: string, inputNames: ReadonlySet<string>) =>
+      keys === undefined ||
+      isNamed(column) ||
+      readsFromRow(column) ||
+      // A sole parameter gets the row, even if a column has its name.
+      parameters.some(
+        ([name, read]) => !read && (!inputNames.has(name) || parameters.length === 1),
+      );
+    return { names: isNamed, readsFromRow, mayUse };
+  }
+  const isProgram = commandSpec(fn) !== undefined;
+  return {
+    names: (column, { at, field }) =>
+      isProgram ? usesColumn(fn, field ?? at, column) : destructures(fn, at, column),
+    readsFromRow: (column, { at }) => !isProgram && readsField(fn, at, column),
+    mayUse: () => true,
+  };
+}
+
+const wordsOf = (text: string): readonly string[] =>
+  text.match(/"[^"]*"|'[^']*'|[\p{L}\p{N}_$]+/gu) ?? [];
+
+const hasWord = (text: string, column: string): boolean =>
+  [column, `"${column}"`, `'${column}'`].some((one) => wordsOf(text).includes(one));
+
+function destructures(fn: object, at: number, column: string): boolean {
   const parameters = parametersOf(fn);
   if (parameters === undefined) return true;
   const pattern = parameters[at]?.name ?? "";
-  const words: readonly string[] = pattern.match(/"[^"]*"|'[^']*'|[\p{L}\p{N}_$]+/gu) ?? [];
-  const spellings = [column, `"${column}"`, `'${column}'`];
-  return pattern.startsWith("{") && spellings.some((one) => words.includes(one));
+  return pattern.startsWith("{") && hasWord(pattern, column);
 }
 
-/** Returns the destructured names in `({ id, age }) => …`, or undefined if the function may access other fields. */
-function firstParameterPattern(fn: object): string | undefined {
-  const source = Function.prototype.toString.call(fn);
-  const patternRegex = /^(?:async\s*)?(?:function[\s\w$]*)?\(\s*\{([^{}[\]\\/]*)\}\s*[,)]/;
-  const [, pattern] = patternRegex.exec(source) ?? [];
-  return pattern?.includes("...") || /\barguments\b/.test(source) ? undefined : pattern;
+const sourceOf = (fn: object): string => Function.prototype.toString.call(fn);
+
+const member = String.raw`\??\.[\p{L}\p{N}_$]+|(?:\?\.)?\[(?:"[^"\\]*"|'[^'\\]*')\]`;
+
+/** Whether the source has `row.column` or `{ column } = row`, for a variable of the parameter at this position. */
+function readsField(fn: object, at: number, column: string): boolean {
+  const variables = wordsOf(parametersOf(fn)?.[at]?.name ?? "");
+  const source = sourceOf(fn);
+  const chains = source.matchAll(new RegExp(String.raw`([\p{L}\p{N}_$]+)((?:${member})+)`, "gu"));
+  const patterns = source.matchAll(/(\{[^{}]*\})\s*=\s*([\w$]+)/g);
+  return [...chains, ...[...patterns].map(([all, fields, name]) => [all, name, fields])].some(
+    ([, name = "", fields = ""]) => variables.includes(name) && hasWord(fields, column),
+  );
+}
+
+/**
+ * Returns a text with all fields that a function reads of an argument, as in `({ id, age }) => …` or
+ * `(row) => row.id`. Returns undefined if it may read others.
+ */
+function fieldsText(fn: object, at: number): string | undefined {
+  const source = sourceOf(fn);
+  const parameters = parametersOf(fn)?.slice(0, at + 1) ?? [];
+  const name = parameters[at]?.name;
+  if (name === undefined || parameters.some(({ isRest }) => isRest)) return undefined;
+  if (/\b(?:arguments|eval)\b/.test(source)) return undefined;
+  if (!/^\w+$/.test(name))
+    return /^\{[^{}[\]\\/]*\}$/.test(name) && !name.includes("...") ? name : undefined;
+  const uses = [...source.matchAll(new RegExp(String.raw`\b${name}\b(${member})?`, "gu"))];
+  // One use without a field is the parameter itself.
+  const isOnlyByField = uses.filter(([, field]) => field === undefined).length === 1;
+  return isOnlyByField ? uses.map(([, field]) => field).join(" ") : undefined;
 }

@@ -176,6 +176,8 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
   readonly keepsJobs?: boolean | undefined;
   /** @internal Warnings from when `acme map` read the inputs. They are stored with the run. */
   readonly inputWarnings?: readonly string[] | undefined;
+  /** @internal What `acme map` found ambiguous in the inputs. It stops any map that does not only resume. */
+  readonly inputAmbiguities?: readonly string[] | undefined;
   /** @internal The tables and lists from which `acme map` read the inputs, as absolute paths. */
   readonly inputFiles?: readonly string[] | undefined;
   /** Whether to print status messages and a progress bar to stderr; default true. */

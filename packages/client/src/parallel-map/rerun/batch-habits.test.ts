@@ -1,34 +1,34 @@
-// Which texts of scripts and functions get a warning about a habit from batch scripts, and which do not.
+// Which texts of scripts and functions get a warning or an error for a habit from batch scripts, and which do not.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { command } from "../../command/command.js";
+import { command, commandSpec } from "../../command/command.js";
 import { pythonFromText } from "../../python/python-function.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import type { MapDefinition } from "../options/compute-options.js";
-import { batchIdiomWarnings } from "./batch-habits.js";
+import { findBatchHabits } from "./batch-habits.js";
 
-const warningsOf = (fn: MapDefinition["fn"], cwd = process.cwd(), local = false) =>
-  batchIdiomWarnings({
+const warningsOf = (fn: MapDefinition["fn"], cwd = process.cwd(), options = {}) =>
+  findBatchHabits({
     fn,
     inputs: zipInputs(fn, [[1, 2]]),
-    options: { advice: "shell", local },
+    options: { advice: "shell", ...options },
     cwd,
-  });
+  }).map(({ text, stops }) => (stops ? `${text} STOP` : text));
 
-function ofScript(name: string, text: string, { env = {}, local = false } = {}) {
+function ofScript(name: string, text: string, { env = {}, local = false, observe = true } = {}) {
   const cwd = temporaryFolder();
   writeFileSync(join(cwd, name), text);
   writeFileSync(join(cwd, "inner.R"), 'i <- Sys.getenv("SGE_TASK_ID")');
-  return warningsOf(command(`./${name}`, ["{0}"], { cwd, env }), cwd, local);
+  return warningsOf(command(`./${name}`, ["{0}"], { cwd, env }), cwd, { local, observe });
 }
 
 test.each([
   [
     "job.sh",
     "sed -n $SLURM_ARRAY_TASK_ID list",
-    /^job.sh reads SLURM_ARRAY_TASK_ID.*--env SLURM_ARRAY_TASK_ID=\{0\}$/,
+    /^job.sh reads SLURM_ARRAY_TASK_ID.*--env SLURM_ARRAY_TASK_ID=\{0\} STOP$/,
   ],
   ["job.sh", "SLURM_ARRAY_TASK_ID=$SLURM_ARRAY_TASK_ID ./fit", /reads SLURM_ARRAY_TASK_ID/],
   ["job.sh", "fit --of $SLURM_ARRAY_TASK_COUNT", /reads SLURM_ARRAY_TASK_COUNT, which is not set/],
@@ -56,8 +56,27 @@ test.each([
   "JOB_ID=$1; fit $JOB_ID",
   'echo "job $SLURM_JOB_ID" >&2',
   "fit $" + "{1:-$SLURM_ARRAY_TASK_ID}",
+  "fit $" + "{SLURM_ARRAY_TASK_ID:-$1}",
 ])("no warning for %j", (text) => {
   expect(ofScript("job.sh", text)).toEqual([]);
+});
+
+test.each([
+  ["fit $1 $SLURM_ARRAY_TASK_COUNT", true],
+  ['echo "subject $SLURM_ARRAY_TASK_ID"', true],
+  ["echo $1 $SLURM_ARRAY_TASK_ID", true],
+  ['echo "task $SLURM_ARRAY_TASK_ID"\nfit $1', false],
+  ['if [ "$1" ]; then i=$1; else i=$SLURM_ARRAY_TASK_ID; fi', false],
+  ["fit $1 --group $SLURM_ARRAY_JOB_ID", false],
+  ["mkdir /scratch/$SLURM_JOB_ID", true],
+  ["cp $1 $SLURM_TMPDIR", true],
+  ["job=$SLURM_JOB_ID\nfit $1 > $job.txt", true],
+  ["mkdir /scratch/$SLURM_JOB_ID.$1", false],
+  ["dir=$(mktemp -d /scratch/$SLURM_JOB_ID.XXXX)\ncd $dir", false],
+  ["fit $1 --tag $SLURM_JOB_ID", false],
+])("%j stops a map whose calls are not observed: %s", (text, stops) => {
+  const [message] = ofScript("job.sh", text, { observe: false });
+  expect(message?.endsWith("STOP")).toBe(stops);
 });
 
 test("no warning about the job's id once the program gets the number of its call", () => {
@@ -97,6 +116,7 @@ test("functions and command lines are searched too", () => {
     pythonFromText({ ...source, text: "", pickled }),
     command("sh", ["-c", "fit {0} $LSB_JOBINDEX"]),
   ]) {
-    expect(warningsOf(fn)).toEqual([expect.stringContaining("reads LSB_JOBINDEX")]);
+    const ending = commandSpec(fn) ? "STOP" : "as an argument";
+    expect(warningsOf(fn)).toEqual([expect.stringMatching(`reads LSB_JOBINDEX.*${ending}$`)]);
   }
 });

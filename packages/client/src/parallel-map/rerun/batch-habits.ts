@@ -1,27 +1,28 @@
-// Searches a map's code for batch-script habits, and warns about them: reading the array index, naming files after
-// the job, and `#SBATCH` lines. These give wrong results in a map, where one job runs many calls. The entry point is
-// `batchIdiomWarnings`.
+// Searches a map's code for batch-script habits: reading the array index, naming files after the job, and `#SBATCH`
+// lines. These give wrong results in a map, where one job runs many calls. The entry point is `findBatchHabits`.
 
 import type { Template } from "@acme/calls";
 import { type Frontend, spellingFor } from "@acme/runtime/text";
+import { isPlainObject } from "@acme/runtime/values";
 import { commandSpec } from "../../command/command.js";
 import { getPickled, getPythonInfo } from "../../python/python-function.js";
-import type { MapDefinition } from "../options/compute-options.js";
+import { callArguments } from "../inputs/inputs.js";
+import { type MapDefinition, writesFiles } from "../options/compute-options.js";
 import { displayPath } from "./call-files.js";
 import { type CodeFiles, codeFiles } from "./code-files.js";
 import { readScriptText } from "./follow-scripts.js";
+import { expectedGap } from "./observation.js";
 
 const indexVariables = [
   ...["SLURM_ARRAY_TASK_ID", "PBS_ARRAY_INDEX", "PBS_ARRAYID", "SGE_TASK_ID", "LSB_JOBINDEX"],
   ...["MOAB_JOBARRAYINDEX", "OAR_ARRAY_INDEX", "OAR_ARRAYINDEX"],
 ];
-const arrayVariables = [
-  ...["TASK_COUNT", "TASK_MAX", "TASK_MIN", "TASK_STEP", "JOB_ID"].map(
-    (name) => `SLURM_ARRAY_${name}`,
-  ),
+const sizeVariables = [
+  ...["COUNT", "MAX", "MIN", "STEP"].map((name) => `SLURM_ARRAY_TASK_${name}`),
   ...["SGE_TASK_FIRST", "SGE_TASK_LAST", "SGE_TASK_STEPSIZE", "LSB_JOBINDEX_END"],
-  ...["LSB_JOBINDEX_STEP", "PBS_ARRAY_ID", "MOAB_JOBARRAYRANGE", "OAR_ARRAY_ID", "OAR_ARRAYID"],
+  ...["LSB_JOBINDEX_STEP", "MOAB_JOBARRAYRANGE"],
 ];
+const arrayIdVariables = ["SLURM_ARRAY_JOB_ID", "PBS_ARRAY_ID", "OAR_ARRAY_ID", "OAR_ARRAYID"];
 const jobVariables = [
   ...["SLURM_JOB_ID", "SLURM_JOBID", "SLURM_TMPDIR", "PBS_JOBID", "JOB_ID", "LSB_JOBID"],
   ...["OAR_JOB_ID", "OAR_JOBID"],
@@ -32,8 +33,15 @@ const directive = /^#(?:SBATCH|PBS|\$|BSUB|MSUB|OAR)(?=[ \t]+-)/m;
 const commentLine = /^\s*(?:#|\/\/|%|\*)/;
 /** Nearly every job script prints its job's id, which does no harm. */
 const printingLine = /^\s*(?:echo|printf?|console\.\w+|log\w*\.\w+|cat\s*\()[^>|;&]*(?:>&2\s*)?$/;
-/** Matches `${1:-$SLURM_ARRAY_TASK_ID}`, where the variable is only a fallback for an argument. */
-const fallbackPattern = /\$\{\d:?-[^}]*/g;
+/** Matches `${1:-$SLURM_ARRAY_TASK_ID}` and `${SLURM_ARRAY_TASK_ID:-$1}`, which use the argument. */
+const fallbackPattern = /\$\{\d:?-[^}]*|\$\{\w+:?[-=]"?\$\{?\d/g;
+const argumentPattern = /\$\{?[1-9@*]|\b(?:argv|ARGV|ARGS|commandArgs|add_argument|getopts)\b/;
+/** A word of a message, as opposed to a value that a program prints as its result. */
+const messagePattern = /^\s*\S+[\s(]+f?["']?\[?\p{L}{2,}[\s:]|>&2/u;
+const pathPattern =
+  /\/|\b(?:mkdirs?|makedirs|mkdirSync|cd|touch|open|join|Path)\b|> *[^&]|\.\w{2,4}["'`]/;
+/** What makes a name differ between the calls of one job. */
+const uniquePattern = /task_?id|mk[ds]?temp|temp(?:orary|file|dir)|\$\$|pid\b|uuid|random/i;
 
 interface CodeText {
   /** The name used in messages. */
@@ -41,41 +49,90 @@ interface CodeText {
   readonly text: string;
 }
 
+interface BatchHabit {
+  readonly text: string;
+  /** True if the results would be wrong, and nothing else would notice. */
+  readonly stops: boolean;
+}
+
 /** @param knownFiles - the files of the code, if a plan has found them already */
-export function batchIdiomWarnings(definition: MapDefinition, knownFiles?: CodeFiles): string[] {
-  const { fn, inputs, options } = definition;
-  // Under `acme sbatch`, all of these habits work.
-  if (commandSpec(fn)?.script) return [];
-  const texts = codeTexts(definition, knownFiles ?? codeFiles(fn));
+export function findBatchHabits(definition: MapDefinition, knownFiles?: CodeFiles): BatchHabit[] {
+  const { fn, options } = definition;
   const spec = commandSpec(fn);
-  const commandVariables = spec?.env.map(([name]) => name) ?? [];
+  // Under `acme sbatch`, all of these habits work.
+  if (spec?.script) return [];
+  const texts = codeTexts(definition, knownFiles ?? codeFiles(fn));
+  return [
+    ...arrayHabits(definition, texts),
+    ...jobHabits(definition, texts),
+    ...(spec ? directiveWarnings(texts, options.advice) : []).map((text) => ({
+      text,
+      stops: false,
+    })),
+  ];
+}
+
+/** A function only gets warnings, since a loop over it would read the same values. */
+function arrayHabits(definition: MapDefinition, texts: readonly CodeText[]): BatchHabit[] {
+  const { fn, options } = definition;
+  const spec = commandSpec(fn);
   // With these options, calls inherit the index of the user's own array job.
-  const inheritedVariables = options.local || options.allocation ? Object.keys(process.env) : [];
-  const isProgram = spec !== undefined;
-  const definedVariables = [...commandVariables, ...inheritedVariables];
-  const indexUses = findUses(texts, indexVariables, definedVariables, fallbackPattern);
+  const inherited = options.local || options.allocation ? Object.keys(process.env) : [];
+  const defined = [...(spec?.env.map(([name]) => name) ?? []), ...inherited];
   // What a program prints is its result.
-  const arrayVariableUses = findUses(
-    texts,
-    arrayVariables,
-    definedVariables,
-    isProgram ? fallbackPattern : printingLine,
-  );
+  const ignored = spec ? fallbackPattern : printingLine;
+  const hasInput = spec?.args.flat().some((part) => typeof part !== "string");
+  // A script that takes its case from an argument may still print the index, or use it without arguments.
+  const isHarmless = ({ lines, text }: VariableUse) =>
+    hasInput &&
+    argumentPattern.test(text) &&
+    lines.every(
+      (line) =>
+        (printingLine.test(line) && messagePattern.test(line) && !line.includes("$(")) ||
+        (argumentPattern.test(line) && /\b(?:else|or|default)\b|\?|\|\|/.test(line)),
+    );
+  const stops = (use: VariableUse) => spec !== undefined && !isHarmless(use);
+  return [
+    ...findUses(texts, indexVariables, defined, fallbackPattern).map((use) => ({
+      text: indexText(use, definition),
+      stops: stops(use),
+    })),
+    ...findUses(texts, [...sizeVariables, ...arrayIdVariables], defined, ignored).map((use) => ({
+      text: unsetText(use, definition),
+      stops: sizeVariables.includes(use.variable) && stops(use),
+    })),
+  ];
+}
+
+/** Where calls are observed, one that reads another's file fails, so a warning is enough. */
+function jobHabits(definition: MapDefinition, texts: readonly CodeText[]): BatchHabit[] {
+  const { fn, inputs, options, isHere } = definition;
+  const spec = commandSpec(fn);
   const getsTaskId = [...(spec?.args ?? []), ...(spec?.env.map(([, value]) => value) ?? [])]
     .flat()
     .some((part) => typeof part !== "string" && part.fields[0] === "taskId");
-  const jobUse =
-    inputs.count > 1 && !getsTaskId
-      ? findUses(texts, jobVariables, commandVariables, printingLine)[0]
-      : undefined;
-  return [
-    ...indexUses.map((use) => indexWarning(use, isProgram, options.advice)),
-    ...arrayVariableUses.map(
-      ({ name, variable }) => `${name} reads ${variable}, which is not set for the calls of a map`,
-    ),
-    ...(jobUse ? [jobWarning(jobUse, isProgram)] : []),
-    ...(isProgram ? directiveWarnings(texts, options.advice) : []),
-  ];
+  if (inputs.count <= 1 || getsTaskId) return [];
+  const defined = spec?.env.map(([name]) => name) ?? [];
+  const uses = findUses(texts, jobVariables, defined, printingLine);
+  const naming = uses.find(namesSharedFile);
+  const use = naming ?? uses[0];
+  if (use === undefined) return [];
+  const isObserved = () => writesFiles(options.output ?? "files") && !expectedGap(definition);
+  const stops = naming !== undefined && !isHere && !isObserved();
+  return [{ text: jobText(use, spec !== undefined), stops }];
+}
+
+/** Whether the job's id, or a variable that is set from it, is in a path that nothing makes unique. */
+function namesSharedFile({ variable, lines, text }: VariableUse): boolean {
+  const aliases = lines.flatMap((line) => /(\w+)\s*(?:=|<-)/.exec(line)?.[1] ?? []);
+  const mention = new RegExp(String.raw`\b(?:${[variable, ...aliases].join("|")})\b(?!\s*=)(.*)`);
+  const isUnique = (line: string) =>
+    uniquePattern.test(line) || /^\S*(?:\$\{?\w|\{\w|["'] *\+)/.test(mention.exec(line)?.[1] ?? "");
+  if (lines.every(isUnique)) return false;
+  return text
+    .split("\n")
+    .filter((line) => mention.test(line) && !commentLine.test(line) && !printingLine.test(line))
+    .some((line) => (pathPattern.test(line) || variable.endsWith("DIR")) && !isUnique(line));
 }
 
 function codeTexts({ fn, cwd = process.cwd() }: MapDefinition, files: CodeFiles): CodeText[] {
@@ -104,9 +161,10 @@ function functionText(fn: MapDefinition["fn"]): CodeText {
   return { name: "the function", text: target === undefined ? String(fn) : pythonSource };
 }
 
-interface VariableUse {
-  readonly name: string;
+interface VariableUse extends CodeText {
   readonly variable: string;
+  /** The lines that read it. */
+  readonly lines: readonly string[];
 }
 
 /**
@@ -132,18 +190,31 @@ function findUses(
       line.includes(variable) &&
       !commentLine.test(line) &&
       readPattern.test(line.replace(ignorePattern, ""));
-    const found = candidateTexts.find(({ text }) => text.split("\n").some(readsVariable));
-    return found === undefined ? [] : { name: found.name, variable };
+    const uses = candidateTexts
+      .map((code) => ({ ...code, variable, lines: code.text.split("\n").filter(readsVariable) }))
+      .filter(({ lines }) => lines.length > 0);
+    // Messages name the first file, but the lines of all decide whether the map stops.
+    const [first] = uses;
+    const text = uses.map((use) => use.text).join("\n");
+    return first === undefined ? [] : { ...first, text, lines: uses.flatMap(({ lines }) => lines) };
   });
 }
 
-function indexWarning(
+const envOption = (frontend: Frontend, variable: string, value: string): string =>
+  spellingFor(frontend)(`env: { ${variable}: "${value}" }`, `--env ${variable}=${value}`);
+
+function indexText(
   { name, variable }: VariableUse,
-  isProgram: boolean,
-  frontend: Frontend,
+  { fn, inputs, options }: MapDefinition,
 ): string {
-  const option = spellingFor(frontend)(`env: { ${variable}: "{0}" }`, `--env ${variable}={0}`);
-  const remedy = isProgram
+  const [first] = inputs.isLazy || inputs.count === 0 ? [] : callArguments(inputs, 0);
+  const placeholder = isPlainObject(first) ? Object.keys(first)[0] : 0;
+  const option = envOption(
+    options.advice,
+    variable,
+    `{${first === undefined ? "taskId" : placeholder}}`,
+  );
+  const remedy = commandSpec(fn)
     ? `set it from an input with ${option}`
     : "pass the index as an argument";
   return (
@@ -152,11 +223,18 @@ function indexWarning(
   );
 }
 
-function jobWarning({ name, variable }: VariableUse, isProgram: boolean): string {
-  const hint = isProgram ? "pass {taskId} to the program and add it" : "add the call's input";
+function unsetText({ name, variable }: VariableUse, { fn, options }: MapDefinition): string {
+  const remedy = commandSpec(fn)
+    ? `: set it with ${envOption(options.advice, variable, "NUMBER")}`
+    : "";
+  return `${name} reads ${variable}, which is not set for the calls of a map${remedy}`;
+}
+
+function jobText({ name, variable }: VariableUse, isProgram: boolean): string {
+  const hint = isProgram ? "pass {taskId} to the program and add it" : "append the call's input";
   return (
     `${name} reads ${variable}, but calls share jobs, also at the same time: if it names a file or a ` +
-    `scratch folder, ${hint} to that name`
+    `scratch folder, ${hint} to that name, or make a temporary folder`
   );
 }
 

@@ -13,7 +13,7 @@ import {
 import { pluralize } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
 import type { MapInFolder } from "../options/compute-options.js";
-import { batchIdiomWarnings } from "./batch-habits.js";
+import { checkAmbiguities } from "./ambiguities.js";
 import { displayPath } from "./call-files.js";
 import type { Comparison } from "./compare-run.js";
 import { expectedGap } from "./observation.js";
@@ -70,14 +70,14 @@ const toList = (reasons: CallsByReason): ChangedCalls[] =>
 /** @param run - supplies the ignore patterns */
 export function planReport(map: MapInFolder, comparison: Comparison, run: RunFile): PlanReport {
   const { plan, changedTables } = comparison;
-  const { kept, added, outdated, doubtful, unfinished, removed, pending, stuck } = plan;
+  const { kept, added, outdated, doubtful, unfinished, removed, stuck } = plan;
   const warnings = [
     ...comparison.calls.warnings,
     ...changedTables.map((path) => `${path} has changed since the inputs were read from it`),
     ...stuck.map(
       ({ path, reason }) => `${displayPath(path, map.cwd)} was made before this change: ${reason}`,
     ),
-    ...(pending.length === 0 ? [] : batchIdiomWarnings(map, comparison.codeFiles)),
+    ...checkAmbiguities(map, { compared: comparison, isNew: run.code.length === 0 }),
   ];
   const watched = describeWatched(map, comparison);
   const notWatched = describeUnwatched(map, comparison, run);

@@ -200,8 +200,8 @@ export class RunSession {
   }
 
   /** Warnings about habits from batch scripts in the code. */
-  get idiomWarnings(): readonly string[] {
-    return this.#setup.idiomWarnings;
+  get codeWarnings(): readonly string[] {
+    return this.#setup.codeWarnings;
   }
 
   /** Stores a warning about this session's calls. The caller has already printed it. */

@@ -25,12 +25,12 @@ export function warningsOfPlan(map: MapOnDisk, run: OwnedRun): RunWarning[] {
     : [];
   if (planned === undefined) return storedWarnings;
   const { keptRevisions } = planned.compared.plan;
-  const { inputWarnings } = map.options;
+  const { inputWarnings, inputAmbiguities = [] } = map.options;
   // With lazy inputs the plan does not list the kept results, so keep all warnings.
   const concernsKeptResult = (one: RunWarning) =>
     map.inputs.isLazy || keptRevisions.has(one.revision as number);
   return [
-    ...(inputWarnings?.map((text) => ({ of: "inputs", text }) as const) ??
+    ...(inputWarnings?.concat(inputAmbiguities).map((text) => ({ of: "inputs", text }) as const) ??
       storedWarnings.filter((one) => one?.of === "inputs")),
     ...storedWarnings.filter((one) => one?.of === "calls" && concernsKeptResult(one)),
   ];

@@ -17,7 +17,7 @@ import {
 import { namesIn } from "@acme/runtime/files";
 import { removeOldRunFolders } from "../control/cleanup.js";
 import type { MapDefinition } from "../options/compute-options.js";
-import { batchIdiomWarnings } from "../rerun/batch-habits.js";
+import { checkAmbiguities } from "../rerun/ambiguities.js";
 import type { OwnedRun } from "./open-run.js";
 import { type MapOnDisk, toMapOnDisk } from "./plan-run.js";
 import { warningsOfPlan } from "./run-warnings.js";
@@ -29,8 +29,8 @@ export interface SessionSetup {
   readonly run: OwnedRun;
   readonly files: SessionFiles;
   readonly warnings: RunWarning[];
-  /** Warnings about batch-script habits in the code. They are shown if calls remain, and are not stored. */
-  readonly idiomWarnings: readonly string[];
+  /** Warnings about the code, such as its batch-script habits. They are shown if calls remain, and are not stored. */
+  readonly codeWarnings: readonly string[];
   readonly start: SessionStart;
   /** The state of the user's checkout. Git may still be running. */
   readonly git: Promise<GitState | undefined>;
@@ -41,7 +41,7 @@ export interface SessionSetup {
 
 /**
  * @param session - `own` holds the attributes that come from the map itself
- * @throws Hdf5Error for attributes that cannot be stored
+ * @throws AmbiguityError; Hdf5Error for attributes that cannot be stored
  */
 export async function readSessionSetup(
   map: MapOnDisk,
@@ -49,6 +49,8 @@ export async function readSessionSetup(
   { start, git, own }: Pick<SessionSetup, "start" | "git"> & { readonly own: Attributes },
 ): Promise<SessionSetup> {
   const { paths } = run.storedRun;
+  const { planned, isNew } = run;
+  const codeWarnings = planned ? checkAmbiguities(map, { compared: planned.compared, isNew }) : [];
   const storedAttributes = run.isNew ? {} : await earlierAttributes(paths.attributes);
   const { inputs_revision: _, ...keptAttributes } = storedAttributes;
   const attributes = {
@@ -62,10 +64,7 @@ export async function readSessionSetup(
   const taken = await readTaken(paths);
   const files = await SessionFiles.create(map, run);
   const warnings = warningsOfPlan(map, run);
-  const { codeFiles } = run.planned?.compared ?? {};
-  const idiomWarnings =
-    codeFiles && run.kept.size < map.inputs.count ? batchIdiomWarnings(map, codeFiles) : [];
-  return { map, run, files, warnings, idiomWarnings, start, git, attributes, errorFiles, taken };
+  return { map, run, files, warnings, codeWarnings, start, git, attributes, errorFiles, taken };
 }
 
 /** Finds or makes a map's folder. `notes` has the messages of the cleanup of old run folders. */
