@@ -85,6 +85,9 @@ const recorders: [Recorder, FeatureName, Language[]][] = [
   ["variable", "variable", ["python", "javascript"]],
   ["module", "plugin", ["python", "javascript"]],
   ["software", "installed", languages],
+  ["output", "left", ["python", "javascript"]],
+  ["cache", "stored", languages],
+  ["settings", "pointed", ["python", "shell"]],
   ["snapshot", "unobserved", languages],
   ["settings", "variable", ["shell"]],
 ];

@@ -85,7 +85,7 @@ export { observationOff } from "./observe/observed-start.js";
 export { compilePortableLibrary, observerLibrary } from "./observe/observer-library.js";
 export { findProgram, softwareVersion } from "./observe/software.js";
 export { UserFiles } from "./observe/user-files.js";
-export { isSecret, isUsersVariable, variableState } from "./observe/variables.js";
+export { isUsersVariable, variableState } from "./observe/variables.js";
 export { callAttachedPython } from "./python/attached-python.js";
 export type { PythonResult } from "./python/python-result.js";
 export { anyCode, callEnvironment, type PythonSpec } from "./python/python-spec.js";

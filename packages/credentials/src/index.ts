@@ -46,6 +46,6 @@ export {
   type PassingCluster,
   removePassingCluster,
 } from "./passing-cluster.js";
-export { checkClusterName, clustersFolder, listClusters } from "./places.js";
+export { acmeHome, checkClusterName, clustersFolder, listClusters } from "./places.js";
 
 export { makePrivateFolder, writePrivateFile } from "./private-files.js";

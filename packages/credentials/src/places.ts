@@ -16,13 +16,15 @@ export const fileNames = Object.freeze({
   contact: "scheduler.json",
 });
 
+/** The folder of the user's own records: `ACME_HOME`, which is `~/.acme` unless it is set. */
+export const acmeHome = (): string => process.env.ACME_HOME || join(homeFolder(), ".acme");
+
 /**
  * The folder that holds one directory per cluster: `clusters` in `ACME_HOME`, which is `~/.acme`
  * unless it is set.
  */
 export function clustersFolder(): string {
-  const home = process.env.ACME_HOME;
-  return join(home === undefined || home === "" ? join(homeFolder(), ".acme") : home, "clusters");
+  return join(acmeHome(), "clusters");
 }
 
 /** @throws ClusterNameError if it would be a hidden file, a path, or hard to type */

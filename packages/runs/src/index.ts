@@ -21,17 +21,18 @@ export { hasSameMeaning, type ModuleOutline } from "./core/code-meaning.js";
 export {
   type Acceptance,
   contextNames,
+  credentialState,
   type Dependency,
   type FileGroup,
   folderListing,
   isFileDependency,
   isListedAtStart,
   isRead,
+  privateStateMark,
   type RevisionRecord,
   type Today,
   type ValueDependency,
 } from "./core/dependency.js";
-export { isIncidental } from "./core/file-names.js";
 export {
   absentFile,
   type FileStamp,
@@ -62,6 +63,7 @@ export type {
   Plan,
   ResultInfo,
 } from "./core/plan-types.js";
+export type { Pointers } from "./core/pointers.js";
 export { computedUnder } from "./core/restorable.js";
 export { parseRead } from "./core/run-reads.js";
 export { closeSnapshot, type Listing, snapshotBefore, snapshotOf } from "./core/snapshots.js";
@@ -128,6 +130,7 @@ export {
   holdsSeveral,
   nameText,
   type RunTarget,
+  runNamesIn,
   type WhichRun,
 } from "./records/find-run.js";
 export {
@@ -137,6 +140,7 @@ export {
   type FailedEntry,
   Journal,
 } from "./records/journal.js";
+export { adoptUnrecorded, currentRules } from "./records/migrations/exemptions.js";
 export { adoptEarlierResults } from "./records/migrations/results.js";
 export {
   currentSchema,
@@ -198,6 +202,7 @@ export {
   forEachFile,
   givenFolder,
   guestFunctionName,
+  isRunFile,
   isRunFolderName,
   mainRecords,
   makeRunFolder,

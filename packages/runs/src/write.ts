@@ -3,14 +3,15 @@
 
 export {
   contextNames,
+  credentialState,
   type Dependency,
   isFileDependency,
   isRead,
   isValueDependency,
   keyOf,
+  privateStateMark,
   type ValueKind,
 } from "./core/dependency.js";
-export { isFigure, isIncidental, isLog } from "./core/file-names.js";
 export {
   absentFile,
   type FileStamp,

@@ -13,7 +13,8 @@ import {
   statOf,
 } from "@acme/runs/write";
 import type { FilePattern } from "../command/declared-files.js";
-import { type FileActivity, outputOf } from "../observe/file-activity.js";
+import type { FileActivity } from "../observe/file-activity.js";
+import { outputOf } from "../observe/file-roles.js";
 import type { Disturbance } from "../observe/overwrites/disturbance.js";
 import { ancestorsOf } from "../observe/path-uses.js";
 import type { CallRecords, ObservedFiles } from "../task-context.js";
@@ -156,8 +157,7 @@ export class AttemptLines {
       {
         value: end.value,
         cwd: this.#session.rules.cwd,
-        lookedAt: attempt.activity?.lookedAt ?? new Set(),
-        isTemporary: (path) => userFiles.isTemporary(path),
+        isPassing: (path) => userFiles.isTemporary(path) || userFiles.isKeptByTool(path),
       },
     );
     for (const entry of others) used.push(entry);

@@ -1,17 +1,13 @@
 // Rules for the files that a call has written. `essentialOutputs` selects those that its result relies on, and
 // `declaredOutputs` those that the `makes` option names. `staleOutputsUsed` detects that the call has built on an
 // outdated file which an earlier call left behind.
+
 import { basename, resolve } from "node:path";
-import {
-  type Dependency,
-  isFigure,
-  isLog,
-  type Output,
-  rerunLimits,
-  type StaleOutput,
-} from "@acme/runs/write";
+import { type Dependency, type Output, rerunLimits, type StaleOutput } from "@acme/runs/write";
+import { isFigure, isLog } from "@acme/runtime/exemptions";
 import { type FilePattern, filesOf } from "../command/declared-files.js";
-import { type FileActivity, outputOf } from "../observe/file-activity.js";
+import type { FileActivity } from "../observe/file-activity.js";
+import { outputOf } from "../observe/file-roles.js";
 import { filesNamedBy } from "./call-paths.js";
 
 /** How a call has ended. */
@@ -19,28 +15,23 @@ export interface CallEnd {
   /** Undefined for a program, and for a function that returns nothing. */
   readonly value: unknown;
   readonly cwd: string;
-  /** The outputs that it has also tested or read. */
-  readonly lookedAt: ReadonlySet<string>;
-  isTemporary(path: string): boolean;
+  /** Whether a file is temporary, or a tool's own, such as a lock. */
+  isPassing(path: string): boolean;
 }
 
 /**
- * Returns the outputs without which a result is doubtful. If the call returns nothing, these are all files that it
- * made. Otherwise they are those that it returned, tested or read. A test of a figure does not count, because
- * libraries test that path before they save it.
+ * Returns the outputs without which a result is doubtful: the files that the call has made. A log counts only if the
+ * call returns its path. So does a figure, unless the call returns nothing else.
  */
 export function essentialOutputs(outputs: readonly Output[], end: CallEnd): Dependency[] {
-  const made = outputs.filter(
-    ([path, how]) => how === "made" && !isLog(path) && !end.isTemporary(path),
+  const { value, cwd } = end;
+  const made = outputs.flatMap(([path, how, stamp]) =>
+    how === "made" && stamp && !end.isPassing(path) ? [["output", path, stamp] as const] : [],
   );
-  if (made.length === 0) return [];
-  const { value, lookedAt } = end;
-  const isReturned = value === undefined ? () => true : returnedPaths(value, end.cwd);
-  return made.flatMap(([path, , stamp]): Dependency[] =>
-    stamp && (isReturned(path) || (lookedAt.has(path) && !isFigure(path)))
-      ? [["output", path, stamp]]
-      : [],
-  );
+  const isAside = (path: string) => isLog(path) || (value !== undefined && isFigure(path));
+  if (!made.some(([, path]) => isAside(path))) return made;
+  const isReturned = returnedPaths(value, cwd);
+  return made.filter(([, path]) => !isAside(path) || isReturned(path));
 }
 
 /** Returns a test for whether a value names a file, or the folder that holds it. */

@@ -1,10 +1,11 @@
 // With the `checkpoints` option, a call can outlast a job: it is started again in the next one, and continues from
 // its own files. `CallStart` runs one such start; begin at `run`. It warns the call before the job's time limit,
 // and records the files that the call writes, so that later starts can tell whether it makes progress.
+
 import { hostname } from "node:os";
 import { isAcmeError } from "@acme/protocol";
-import { isLog } from "@acme/runs/write";
 import { deferred } from "@acme/runtime";
+import { isLog } from "@acme/runtime/exemptions";
 import { runningTask } from "@acme/runtime/task";
 import { orElse } from "@acme/runtime/values";
 import { CallNotContinuedError, StaleOutputError } from "../errors.js";

@@ -12,7 +12,8 @@ import {
   statOf,
 } from "@acme/runs/write";
 import { observerLimits } from "../limits.js";
-import { type FileActivity, outputOf } from "../observe/file-activity.js";
+import type { FileActivity } from "../observe/file-activity.js";
+import { outputOf } from "../observe/file-roles.js";
 import { PersistentEntries } from "../observe/persistent-entries.js";
 import type { FileStats } from "../observe/record-file.js";
 import type { SessionWatch } from "./session-watch.js";

@@ -102,7 +102,7 @@ export class TaskCalls {
           // A cancelled function may have returned early with a partial result, which must not be stored.
           throwIfCancelled();
           if (scripts?.hasOverlapped(call)) throw new Error("a script was edited during the call");
-          call.files?.succeed(this.#returnedValue(call, value));
+          call.files?.succeed(this.#returnedValue(value));
           if (measures === "thread") usage = threadUsage(threadCpuMs() - startCpuMs, call.usage);
           else if (measures || call.usage?.copiedStates) usage = call.usage;
           const copiedStates = draws?.();
@@ -151,14 +151,13 @@ export class TaskCalls {
     return ms <= 0 || answerBytes <= 0;
   }
 
-  /** Returns what a function has returned. Undefined for nothing, a program's output, and large bytes. */
-  #returnedValue(call: CurrentCall, result: unknown): unknown {
+  /** Returns what a function has returned. Undefined for nothing, and for a program's output. */
+  #returnedValue(result: unknown): unknown {
     if (this.#job.watch?.command !== undefined) return undefined;
     if (this.#job.python === undefined) return result ?? undefined;
     const [kind, value] = result as PythonReport;
-    const isLarge = kind === "pickle" && Array.isArray(value);
-    const isHeld = call.held !== undefined && Buffer.isBuffer(value);
-    return isLarge || isHeld ? undefined : (value ?? undefined);
+    const isPickledNone = kind === "pickle" && value instanceof Uint8Array && isNone(value);
+    return isPickledNone ? undefined : (value ?? undefined);
   }
 
   #remaining() {
@@ -260,3 +259,6 @@ function isPrimitive(value: unknown): boolean {
   if (value === null || value === undefined) return true;
   return ["number", "string", "boolean", "bigint"].includes(typeof value);
 }
+
+/** Python's `None` is pickled as a protocol number, `N` and a full stop. */
+const isNone = (pickle: Uint8Array): boolean => pickle.length === 4 && pickle[2] === 0x4e;

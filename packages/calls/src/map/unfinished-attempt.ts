@@ -1,9 +1,11 @@
 // A killed call may leave files from which a later attempt continues. That attempt then depends on what the killed
 // one has read. So `UnfinishedAttempt` saves what a call has used and written so far, while it still runs.
+
 import { randomUUID } from "node:crypto";
 import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type AttemptLine, type Dependency, isLog, type StaleOutput } from "@acme/runs/write";
+import type { AttemptLine, Dependency, StaleOutput } from "@acme/runs/write";
+import { isLog } from "@acme/runtime/exemptions";
 import { cleanUpSync, makeSubfolder } from "@acme/runtime/files";
 import type { FileActivity } from "../observe/file-activity.js";
 import type { NodeRecorder } from "../observe/node-records.js";

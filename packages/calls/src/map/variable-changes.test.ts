@@ -43,6 +43,20 @@ it("keeps the variables of the job and the node", () => {
   expect(changes(all("program"), all("worker"))).toStrictEqual({});
 });
 
+it("tells a temperature from the folder that a node has set", () => {
+  const node = { TEMP: "/local/7", SCRATCH: "/local/7" };
+  expect(changes({ TEMP: "350", PMI_THRESHOLD: "2" }, {}, {})).toStrictEqual({
+    TEMP: "350",
+    PMI_THRESHOLD: "2",
+  });
+  expect(changes({ TEMP: "350" }, node, {})).toStrictEqual({ TEMP: "350" });
+  expect(changes({ TEMP: "/local/1", SCRATCH: "/local/1" }, node)).toStrictEqual({});
+  expect(changes({ SCRATCH: "/other" }, node, node)).toStrictEqual({
+    TEMP: undefined,
+    SCRATCH: "/other",
+  });
+});
+
 it("removes nothing from a worker of unknown origin, and only adds to a fresh job", () => {
   const [program, worker] = [
     { A: "1", B: "1", PATH: "/mine" },

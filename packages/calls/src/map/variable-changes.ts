@@ -24,17 +24,13 @@ export interface WorkerVariables {
 
 const isSearchPath = (name: string): boolean => /^(?:LD_LIBRARY_|PYTHON)?PATH$/.test(name);
 
-/** Sites, launchers and Node set these for each job, rank or process. */
-const nodeVariables = [
-  /^(?:(?:LOCAL_?)?SCRATCH|TE?MP|HOST|NODE_(?:OPTIONS|CHANNEL_\w+|UNIQUE_ID))$/,
-  /^(?:MV2|I_MPI|MPI|PALS|LSF|MALLOC)_/,
-];
+/** Sites set these to a folder of the job or the node. With any other value, `TEMP` may be a temperature. */
+const isScratchFolder = (name: string, value: Value): boolean =>
+  /^(?:(?:LOCAL_?)?SCRATCH|TE?MP)$/.test(name) && value?.startsWith("/") === true;
 
 /** Whether a variable is the program's to decide, as opposed to describing a job, a node or a login. */
-export const isProgramsVariable = (name: string): boolean =>
-  isSearchPath(name) ||
-  name.startsWith("LC_") ||
-  (isUsersVariable(name) && !nodeVariables.some((pattern) => pattern.test(name)));
+export const isProgramsVariable = (name: string, env?: Environment): boolean =>
+  isSearchPath(name) || isUsersVariable(name, env);
 
 /** Whether this is a job that began with a fresh environment, which its prologue has filled. */
 const isFreshJob = (env: Environment): boolean =>
@@ -49,7 +45,8 @@ export function variableChanges(
   const changes = new Map<string, string | undefined>();
   for (const name of Object.keys({ ...worker.variables, ...program.variables })) {
     const workerValue = worker.variables[name];
-    if (!isProgramsVariable(name) || program.variables[name] === workerValue) continue;
+    if (!isProgramsVariable(name, worker.variables) || program.variables[name] === workerValue)
+      continue;
     const value = wanted(name, program.variables[name], workerValue);
     if (value !== workerValue) changes.set(name, value);
   }
@@ -68,6 +65,8 @@ function valueChooser({ inherited, variables }: WorkerVariables) {
   const wasInherited = inherited === "" ? undefined : readInherited(inherited);
   const isFresh = isFreshJob(variables);
   return (name: string, value: Value, own: Value): Value => {
+    const isOfNode = isScratchFolder(name, own) && wasInherited?.(name, own) !== true;
+    if (isOfNode && (value === undefined || isScratchFolder(name, value))) return own;
     if (wasInherited === undefined) {
       if (isSearchPath(name)) return own;
       return isFresh ? (own ?? value) : (value ?? own);

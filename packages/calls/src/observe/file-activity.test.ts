@@ -12,7 +12,8 @@ import { ObservedStart } from "./observed-start.js";
 import { UserFiles } from "./user-files.js";
 
 const inputs = `mkdir -p data/deep; echo a > data/a; echo b > data/b; ln -s data/deep link
-  echo 'true' > fit.sh; cp /bin/true fit; touch -t 202001010000 data/a data/b`;
+  echo 'true' > fit.sh; cp /bin/true fit; mkdir .cache; echo 1 > .cache/a; echo true > .cache/a.sh
+  touch -t 202001010000 data/a data/b`;
 
 /**
  * Runs a script among the files of `inputs`. A file that is gone is listed with a question mark.
@@ -87,6 +88,9 @@ describe("fileActivity", () => {
     ["mkdir w; echo w/*", { outputs: ["folder w"] }],
     ["readlink link", { used: ["link link = data/deep"] }],
     ["sh fit.sh; ./fit", { used: ["code fit", "code fit.sh"] }],
+    ["cat .cache/a; ls .cache; test -e .cache/b || sh .cache/a.sh", { used: ["cache .cache/a"] }],
+    ["cp data/a .cache/t; mv .cache/t .cache/b", { used: readsA, outputs: ["updated .cache/b"] }],
+    ["echo 2 1<> .cache/a", { used: ["cache .cache/a"], outputs: ["updated .cache/a"] }],
     ["cat /etc/passwd; echo 1 > results.h5", {}],
   ])("derives the dependencies and outputs of %s", ([script, expected]) => {
     expect(activityOf(script)).toEqual({ used: [], outputs: [], gaps: [], ...expected });

@@ -10,8 +10,6 @@ import {
   type Dependency,
   escapeGlob,
   expandGlob,
-  type FileStamp,
-  isIncidental,
   type ObservationGap,
   type Output,
   parseRead,
@@ -19,10 +17,12 @@ import {
   stampOf,
   statOf,
 } from "@acme/runs/write";
+import { isLog, isNote, knownFolders } from "@acme/runtime/exemptions";
 import { tryLstat } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
 import { pathState, type SeenFolders } from "./current-state.js";
+import { cacheUse, isCode, outputOf, settingsUse } from "./file-roles.js";
 import { acmePackageOf } from "./node-packages.js";
 import { ancestorsOf, normalizePath, type PathUse, PathUses } from "./path-uses.js";
 import { type FileRecord, type FileStats, parseRecords } from "./record-file.js";
@@ -45,8 +45,6 @@ export interface FileActivity {
   /** The sizes of the files that tree walks have measured, and that the call has not read or written. */
   readonly measured: readonly Dependency[];
   readonly outputs: Output[];
-  /** The outputs that the call has also tested or read. */
-  readonly lookedAt: ReadonlySet<string>;
   readonly found: readonly FoundPath[];
   readonly openedForUpdate: ReadonlyMap<string, FileStats>;
   readonly variables: ReadonlySet<string>;
@@ -91,8 +89,6 @@ const gapReasons: Readonly<Record<string, string>> = {
 /** Python runs this static program to find libraries. It opens no file of the user's. */
 const isLibraryProbe = ({ path }: FileRecord): boolean => basename(path) === "ldconfig";
 
-const scriptName = /\.(?:r|py|sh|bash|m|jl|pl|pm|rb|[cm]?[jt]s|awk|do|lua|tcl|jar|class)$/i;
-
 export function fileActivity(text: string, rules: ActivityRules): FileActivity {
   return new ActivityBuilder(rules).reduce(text);
 }
@@ -123,10 +119,18 @@ class ActivityBuilder {
     this.#uses.finish();
     const activity = {
       ...{ used: [] as Dependency[], loaded: [] as Dependency[], outputs: [] as Output[] },
-      ...{ lookedAt: new Set<string>(), found: [] as FoundPath[] },
+      found: [] as FoundPath[],
     };
     const holders = this.#holdingFolders();
     for (const [path, use] of this.#uses.byPath) {
+      const role = this.#rules.userFiles.roleOf(path);
+      if (role !== "data") {
+        if (role === "cache" && this.#isOfLoadedLibrary(path)) continue;
+        const { used, output } = role === "cache" ? cacheUse(path, use) : settingsUse(path, use);
+        if (used !== undefined) activity.used.push(used);
+        if (output !== undefined) activity.outputs.push(output);
+        continue;
+      }
       // A process that is not observed may have written what the call then read.
       const isFresh = this.#gaps.size > 0 && (use.read?.stats?.ctimeMs ?? 0) >= this.#rules.startMs;
       if (isFresh && use.written === undefined)
@@ -140,7 +144,6 @@ class ActivityBuilder {
       }
       const output = outputOf(path, use.written);
       activity.outputs.push(output);
-      if (use.isLookedAt) activity.lookedAt.add(path);
       if (use.read !== undefined) activity.used.push(["updated", path, output[2] ?? absentFile]);
     }
     for (const entry of [...this.#listingEntries(), ...this.#linkEntries(), ...this.#runEntries()])
@@ -156,8 +159,18 @@ class ActivityBuilder {
     };
   }
 
+  /** A library may keep anything in the cache that has its name, such as the day of its last warning. */
+  #isOfLoadedLibrary(path: string): boolean {
+    const name = knownFolders.valueCache.exec(path)?.[1];
+    return [...this.#software].some((one) => basename(one) === name && name !== "joblib");
+  }
+
+  #isData(path: string): boolean {
+    return this.#rules.userFiles.has(path) && this.#isTracked(path);
+  }
+
   #isTracked(path: string): boolean {
-    if (!this.#rules.userFiles.has(path) || this.#rules.isExcluded(path)) return false;
+    if (!this.#rules.userFiles.roleOf(path) || this.#rules.isExcluded(path)) return false;
     // In a checkout, acme's own Python programs are not below `node_modules`.
     if (path.endsWith(".py") && acmePackageOf(path)?.endsWith("/python")) return false;
     // Node has replaced the bytes that it could not decode, so the file cannot be found again.
@@ -225,7 +238,7 @@ class ActivityBuilder {
     }
     // Python reads only the bytecode, once it has seen that the source is no newer.
     const source = `${folder}/${name}.py`;
-    if (!this.#isTracked(source)) return;
+    if (!this.#isData(source)) return;
     const stats = this.#uses.byPath.get(source)?.test?.stats ?? statOf(source);
     if (stats !== undefined) this.#uses.add({ kind: "R", path: source, otherPath: "", stats });
   }
@@ -282,10 +295,9 @@ class ActivityBuilder {
     const [sized, dated] = [size ?? asksAll, age ?? asksAll];
     if (dated !== undefined) entries.push(["age", path, `${dated.mtimeMs}`]);
     if (read?.stats !== undefined) {
-      const isCode = read.kind === "X" || read.kind === "C" || scriptName.test(path);
       const isEmptyLog = read.stats.size === 0 && path.endsWith("-wal");
       entries.push([
-        isCode ? "code" : "file",
+        isCode(read) ? "code" : "file",
         path,
         isEmptyLog ? absentFile : stampFrom(path, read.stats),
       ]);
@@ -324,8 +336,8 @@ class ActivityBuilder {
   #measuredEntries(): Dependency[] {
     return [...this.#measured].flatMap(([path, bytes]): Dependency[] => {
       const { read, written } = this.#uses.byPath.get(path) ?? {};
-      const isOnlyMeasured = (read ?? written) === undefined && !isIncidental(path);
-      return isOnlyMeasured && this.#isTracked(path) ? [["size", path, `${bytes}`]] : [];
+      const isOnlyMeasured = (read ?? written) === undefined && !isLog(path) && !isNote(path);
+      return isOnlyMeasured && this.#isData(path) ? [["size", path, `${bytes}`]] : [];
     });
   }
 
@@ -335,7 +347,7 @@ class ActivityBuilder {
       const { folder, name } = parseRead(text);
       const container = `${folder}/${name}.h5`;
       const isInput =
-        this.#isTracked(container) &&
+        this.#isData(container) &&
         !this.#isWrittenByCall(container) &&
         !this.#isWrittenByCall(folder);
       return isInput ? [["result", text, state]] : [];
@@ -344,7 +356,7 @@ class ActivityBuilder {
 
   #linkEntries(): Dependency[] {
     return [...this.#links].flatMap(([path, target]): Dependency[] =>
-      this.#isTracked(path) && !this.#isWrittenByCall(path) ? [["link", path, target]] : [],
+      this.#isData(path) && !this.#isWrittenByCall(path) ? [["link", path, target]] : [],
     );
   }
 }
@@ -353,14 +365,4 @@ function foundPath(path: string, { read, test, written }: PathUse): FoundPath | 
   if (read?.stats !== undefined) return { path, stats: read.stats, isRead: true };
   if (written !== undefined || test?.stats === undefined) return undefined;
   return { path, stats: test.otherPath === "d" ? undefined : test.stats, isRead: false };
-}
-
-/** Describes a path as the call has left it. */
-export function outputOf(path: string, how: Output[1]): Output {
-  const stats = statOf(path);
-  if (stats === undefined || (stats.size === 0 && path.endsWith("-wal")))
-    return [path, "removed", absentFile];
-  const stamp: FileStamp = stampFrom(path, stats);
-  if (stats.isDirectory()) return [path, "folder", stamp];
-  return [path, how === "updated" ? how : "made", stamp];
 }

@@ -23,8 +23,6 @@ export interface PathUse {
   size?: FileStats | undefined;
   age?: FileStats | undefined;
   written?: Output[1] | undefined;
-  /** Whether the call has tested or read a path that it writes. */
-  isLookedAt?: boolean | undefined;
 }
 
 /** Removes `.` and `..`. After a link to a folder, `..` leads to the parent of its target. */
@@ -76,7 +74,6 @@ export class PathUses {
     if ("RUXC".includes(kind)) this.#read(use, record);
     else if (kind === "T" || kind === "N") {
       if (use.written === undefined) use.test = record;
-      use.isLookedAt = true;
     } else if (kind === "S") use.size ??= stats;
     else if (kind === "Y") use.age ??= stats;
     else if (kind === "D") use.written = "removed";
@@ -84,8 +81,7 @@ export class PathUses {
     else if (kind === "A") use.written = use.written === "made" ? "made" : "updated";
     else {
       // HDF5 opens an existing file before it truncates it, only to see whether it has it open already.
-      if (use === justOpened)
-        Object.assign(use, { read: undefined, isLookedAt: use.test !== undefined });
+      if (use === justOpened) use.read = undefined;
       use.written = use.read === undefined ? "made" : "updated";
     }
   }
@@ -117,7 +113,6 @@ export class PathUses {
   }
 
   #read(use: PathUse, record: FileRecord): void {
-    use.isLookedAt = true;
     if (use.written === undefined || use.written === "updated") use.read ??= record;
     const name = this.#names.get(record.otherPath) ?? record.path;
     if (record.kind === "U" && record.stats && !this.openedForUpdate.has(name))

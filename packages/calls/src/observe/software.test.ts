@@ -28,7 +28,7 @@ test.each([
   ["/env/site-packages/numpy-2.1.0.dist-info/METADATA", undefined],
   ["/env/site-packages/acme_js/_map.py", undefined],
   ["/p/node_modules/@acme/calls/index.js", undefined],
-  ["/usr/lib/python3/dist-packages/numpy/a.py", undefined],
+  ["/usr/lib/python3/dist-packages/numpy/a.py", "/usr/lib/python3/dist-packages/numpy"],
   ["/conda/share/a.txt", undefined],
 ])("%s belongs to %s", (path, software) => {
   expect(softwareOf(path, { isExecuted: false })).toBe(software);

@@ -1,36 +1,34 @@
 // A run records the installed software that its calls used, to notice when that changes. `softwareOf` finds the
 // package or program that a file belongs to, and `softwareVersion` reads its version. Workers and plans use the
 // same functions, so a difference between their answers means another installation.
+
 import { hash } from "node:crypto";
 import { closeSync, openSync, readFileSync, readlinkSync, readSync, realpathSync } from "node:fs";
 import { basename, delimiter, dirname, join } from "node:path";
 import { statOf } from "@acme/runs/write";
+import { knownFolders } from "@acme/runtime/exemptions";
 import { isSameFile, namesInSync } from "@acme/runtime/files";
 import { addTo, orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
 
-/** The distribution's own files differ between nodes, and are updated behind the user's back. */
-const systemPath = /^\/(?:usr\/(?!local\/)|s?bin\/|lib(?:32|64)?\/|etc\/|snap\/|System\/)/;
-
-/** acme itself, and what every Python loads through the `.pth` files of installers. */
-const unrelatedPackage =
-  /^(?:_?acme_(?:js|dask|abcpy)\w*|_distutils_hack|_virtualenv|__editable__.*|__pycache__|sitecustomize|pip)$/;
+const { systemPrograms, pythonPackages } = knownFolders.unversioned;
 
 /** Returns the path that stands for the package or program, or undefined if its version does not count. */
 export function softwareOf(
   path: string,
   { isExecuted }: { isExecuted: boolean },
 ): string | undefined {
-  if (systemPath.test(path) || /\/node_modules\/@acme\//.test(path)) return undefined;
+  if (/\/node_modules\/@acme\//.test(path)) return undefined;
   const [, site, name] =
     /^(.*\/(?:site|dist)-packages)\/(?:__pycache__\/)?(\w+)(?:\/|\.(?:.*\.)?(?:pyc?|so)$)/.exec(
       path,
     ) ?? [];
-  if (name !== undefined) return unrelatedPackage.test(name) ? undefined : `${site}/${name}`;
+  if (name !== undefined) return pythonPackages.test(name) ? undefined : `${site}/${name}`;
   const npmFolder = /^(.*\/node_modules\/(?:@[^/]+\/)?[^./][^/]*)\//.exec(path)?.[1];
   if (npmFolder !== undefined) return stableNpmFolder(npmFolder);
   const rFolder = /^(.*)\/Meta\/nsInfo\.rds$/.exec(path)?.[1];
-  return rFolder ?? (isExecuted && path !== process.execPath ? path : undefined);
+  const isVersioned = isExecuted && path !== process.execPath && !systemPrograms.test(path);
+  return rFolder ?? (isVersioned ? path : undefined);
 }
 
 /** pnpm's folders have the version in their names, and stay for days after an upgrade. Its links move at once. */
@@ -144,5 +142,5 @@ export function findProgram(name: string, searchPath: string): string | undefine
 
 /** Whether it matters which file a name on the PATH stands for. One `cat` is as good as another. */
 export const isChosenByPath = (path: string): boolean =>
-  !systemPath.test(path) ||
+  !systemPrograms.test(path) ||
   /^(?:python[\d.]*|Rscript|R|julia|node|perl|ruby|java|octave)$/.test(basename(path));

@@ -24,6 +24,7 @@ for (const path of [
   ...["node-v20.1.0/bin/node", "node-v20.1.0/include/node.h", "pipeline-1.2/bin/align.sh"],
   ...["checkout-1.2/bin/a.sh", "checkout-1.2/lib/a.sh", "checkout-1.2/.git/HEAD"],
   ...["project/tool-1.2/bin/a.sh", "project/tool-1.2/lib/a.sh", "model/lib/libmodel.so"],
+  ...["project/a.db", "project/memo/load/func_code.py"],
   ...["bin/mine", "project/bin/mine", "tmp/data/a.csv", "tmp/a.csv", "tmp/RtmpAb/a"],
 ]) {
   mkdirSync(dirname(join(root, path)), { recursive: true });
@@ -60,6 +61,26 @@ describe("UserFiles", () => {
     ...["project/tool-1.2/lib/a.sh", "project/lmod/a.csv", "project/lib/perl5/Mine.pm"],
     ...["model/lib/libmodel.so", "~/.local/bin/mine.sh", "~/.Rprofile", "project/.bashrc"],
   ])("includes %s", (path) => expect(files.has(absolute(path))).toBe(true));
+
+  const hashed = "0cc175b9c0f1b6a831c399e269772661";
+  it.for([
+    [`project/memo/load/${hashed}/output.pkl`, "cache"],
+    [`project/samples/${hashed}/metadata.json`, "data"],
+    ["project/.cache/s01.npy", "cache"],
+    ["~/.cache/pooch/atlas.nii", "cache"],
+    ["~/.cache/huggingface/token", undefined],
+    ["project/.cache/jax/a", undefined],
+    ["project/a.db-journal", undefined],
+    ["project/trial-journal", "data"],
+    ["~/.mne/mne-python.json", "settings"],
+    ["~/.config/matplotlib/matplotlibrc", "settings"],
+    ["~/.astropy/config/astropy.cfg", "settings"],
+    ["~/.keras/models/index.json", undefined],
+    ["~/.conda/settings.json", undefined],
+    ["~/.ssh/config", undefined],
+    ["~/.study/results.csv", "data"],
+    ["/usr/local/share/atlases/mni.nii", "data"],
+  ])("%s has the role %s", ([path = "", role]) => expect(files.roleOf(absolute(path))).toBe(role));
 
   it("counts the project's folders if the project is itself a virtual environment", () => {
     const inVenv = userFiles(join(project, "venv"));
@@ -149,8 +170,7 @@ describe("UserFiles", () => {
         ".acme/a",
         "__pycache__/a.pyc",
         "models--a/b",
-        "a.nbi",
-        "a.db-shm",
+        "fit.sum-12.py311.nbi",
       ],
       ...["env/site-packages/a/b.csv", "memo/func_code.py", "/etc/passwd", "/usr/share/a"],
       ...[

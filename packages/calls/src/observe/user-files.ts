@@ -1,17 +1,18 @@
 // Only the user's own code and data count as a call's inputs and outputs. `UserFiles` tells them, for every
-// language, from files of the system, of installed software, of a cache or of a temporary folder. Start at `has`;
-// `#placeOf` does the classification.
+// language, from files of the system, of installed software, of a cache or of a temporary folder. Start at `roleOf`;
+// `#placeOf` does the classification, by the lists in `@acme/runtime/exemptions`.
 //
 // In doubt a file is the user's, which at worst causes a recomputation.
+
 import { existsSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
-import { statOf } from "@acme/runs/write";
+import { stampOf, statOf } from "@acme/runs/write";
+import { knownFolders as known } from "@acme/runtime/exemptions";
 import { isOnLocalDisk } from "@acme/runtime/files";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
 import { machineId } from "./current-state.js";
-import * as known from "./known-folders.js";
 import type { Environment } from "./variables.js";
 
 /** A kind of installed software: how to recognize its folder, and which entries of that belong to it. */
@@ -54,6 +55,11 @@ const installations: readonly Installation[] = [
 const isOwnedByAnotherUser = (path: string): boolean =>
   (statOf(path)?.uid ?? process.getuid?.()) !== process.getuid?.();
 
+function isToolsFile(path: string): boolean {
+  const database = path.replace(known.databaseCompanion, "");
+  return ownFiles.some((one) => one.test(path)) || (database !== path && !!stampOf(database));
+}
+
 /** Returns each folder with and without links, and with a final slash. */
 function toPathPrefixes(folders: readonly string[]): string[] {
   const forms = folders.flatMap((one) => [
@@ -65,14 +71,21 @@ function toPathPrefixes(folders: readonly string[]): string[] {
 }
 
 /** The usual folders of the system and of tools, by home folder. Resolving them would slow each small map. */
-const standardPrefixes = new Map<string, string[]>();
+const standardPrefixes = new Map<string, Record<"system" | "libraries", string[]>>();
+
+const ownFolders = Object.values(known.ownFolders);
+const ownFiles = Object.values(known.ownFiles);
 
 /**
  * - `temporary`: the user's, in a temporary folder that the submitting machine had before the run.
  * - `installed`: of the system or of installed software.
- * - `unrelated`: a cache, another temporary file, or on a disk that the submitting machine lacks.
+ * - `cache`: a stored value that stands in for data. `settings`: a library's, in the home folder.
+ * - `unrelated`: a tool's own file, another temporary file, or on a disk that the submitting machine lacks.
  */
-type Place = "user" | "temporary" | "installed" | "unrelated";
+type Place = "user" | "temporary" | "cache" | "settings" | "installed" | "unrelated";
+
+/** How a file counts for the calls that use it. */
+export type FileRole = "data" | "cache" | "settings";
 
 interface RunPlace {
   /** A folder that the submitting machine and all workers share. */
@@ -86,7 +99,10 @@ export class UserFiles {
   readonly #projectPrefixes: readonly string[];
   /** The folders of the system and of tools. */
   readonly #systemFolders: readonly string[];
-  readonly #cacheFolders: readonly string[];
+  readonly #libraryFolders: readonly string[];
+  /** The caches that are a library's own, and those that may hold anything. */
+  readonly #ownCaches: readonly string[];
+  readonly #valueCaches: readonly string[];
   /** The longest first. `names` limits a folder that may also hold data to the entries that start with them. */
   readonly #temporaryRoots: readonly { readonly root: string; readonly names: readonly string[] }[];
   readonly #searchPath: readonly string[];
@@ -104,25 +120,26 @@ export class UserFiles {
     this.#run = run;
     this.#isSubmitter = (run.machine ?? machineId()) === machineId();
     this.#projectPrefixes = toPathPrefixes(project);
-    this.#systemFolders = [
-      ...getOrInsert(standardPrefixes, homedir(), () =>
-        toPathPrefixes([
-          ...known.systemFolders,
-          ...known.toolFolders.map((one) => join(homedir(), one)),
-        ]),
+    const inHome = (folders: readonly string[]) => folders.map((one) => join(homedir(), one));
+    const { system, libraries } = getOrInsert(standardPrefixes, homedir(), () => ({
+      system: toPathPrefixes([...known.systemFolders, ...inHome(known.toolFolders)]),
+      libraries: toPathPrefixes(inHome(known.libraryFolders)),
+    }));
+    this.#systemFolders = [...system, ...toPathPrefixes(pathsFromEnv(known.softwareVariables))];
+    this.#libraryFolders = libraries;
+    const isNamedCache = (folder: string) => known.cacheName.test(basename(folder));
+    const ownIn = (folder: string) => known.ownCacheNames.map((name) => join(folder, name));
+    const general = pathsFromEnv(["XDG_CACHE_HOME"]);
+    this.#ownCaches = toPathPrefixes([
+      ...pathsFromEnv(known.cacheVariables).flatMap((one) =>
+        isNamedCache(one) ? one : ownIn(one),
       ),
-      ...toPathPrefixes(pathsFromEnv(known.softwareVariables)),
-    ];
-    this.#cacheFolders = toPathPrefixes(
-      pathsFromEnv(known.cacheVariables).flatMap((one) =>
-        known.cacheName.test(basename(one))
-          ? one
-          : known.cacheSubfolders.map((name) => join(one, name)),
-      ),
-    );
+      ...general.flatMap(ownIn),
+    ]);
+    this.#valueCaches = toPathPrefixes(general.filter(isNamedCache));
     // With TMPDIR=/scratch/ada, the user's data is likely to be in the same folder.
     const holdsOnlyTemporary = (root: string) =>
-      /te?mp/i.test(basename(root)) ||
+      known.temporaryName.test(basename(root)) ||
       known.temporaryFolders.some((one) => root.startsWith(`${one}/`));
     this.#temporaryRoots = toPathPrefixes([
       ...known.temporaryFolders,
@@ -146,28 +163,54 @@ export class UserFiles {
     return place === "user" || place === "temporary";
   }
 
+  /** Undefined if the file does not count. */
+  roleOf(path: string): FileRole | undefined {
+    const place = this.#placeOf(path);
+    if (place === "user" || place === "temporary") return "data";
+    return place === "cache" || place === "settings" ? place : undefined;
+  }
+
   /** Whether a path would count as a folder, too. Tools test for `~/.cache` before they create it. */
   hasFolder(path: string): boolean {
     const folder = join(path, "/");
     const holds = (one: string) => one.startsWith(folder);
-    if (this.#projectPrefixes.some(holds) || this.#systemFolders.some(holds)) return false;
-    return !known.cacheFolder.test(`/${basename(path)}/`) && !known.packageFolder.test(folder);
+    const others = [this.#projectPrefixes, this.#systemFolders, this.#libraryFolders];
+    if (others.some((folders) => folders.some(holds))) return false;
+    const name = `/${basename(path)}/`;
+    return (
+      ![...ownFolders, known.valueCache].some((one) => one.test(name)) &&
+      !known.softwareFolders.packages.test(folder)
+    );
   }
 
   /** Whether a file belongs to a cache, a lock or installed software, which are made to be shared. */
   isKeptByTool(path: string): boolean {
+    const folder = join(dirname(path), "/");
     return (
-      this.#placeOf(path) === "installed" ||
-      this.#isInCache(join(dirname(path), "/")) ||
-      [...known.cacheFiles, known.lockFile].some((one) => one.test(path)) ||
+      /^(?:installed|settings)$/.test(this.#placeOf(path)) ||
+      this.#isToolsFolder(folder) ||
+      this.#isValueCache(folder) ||
+      isToolsFile(path) ||
+      known.lockFile.test(path) ||
       known.toolCacheNames.test(path)
     );
   }
 
-  #isInCache(folder: string): boolean {
+  #isToolsFolder(folder: string): boolean {
+    const below = this.#belowProject(folder);
     return (
-      known.cacheFolder.test(this.#belowProject(folder)) ||
-      this.#cacheFolders.some((root) => this.#isBelow(folder, root))
+      ownFolders.some((one) => one.test(below)) ||
+      known.ownCacheNames.includes(known.valueCache.exec(below)?.[1] ?? "") ||
+      this.#ownCaches.some((root) => this.#isBelow(folder, root))
+    );
+  }
+
+  #isValueCache(folder: string): boolean {
+    const { folder: entry, witness } = known.joblibEntry;
+    return (
+      known.valueCache.test(this.#belowProject(folder)) ||
+      this.#valueCaches.some((root) => this.#isBelow(folder, root)) ||
+      (entry.test(folder) && existsSync(join(folder, witness)))
     );
   }
 
@@ -223,10 +266,16 @@ export class UserFiles {
     const place = isInRoot
       ? this.#placeOfFolder(folder, path)
       : getOrInsert(this.#folderCache, folder, () => this.#placeOfFolder(folder, folder));
-    if (place === "installed" || place === "unrelated") return place;
-    if (known.cacheFiles.some((one) => one.test(path)) || name === "slurm.conf") return "unrelated";
-    if (this.#homePrefixes.includes(folder) && known.loginFiles.some((one) => one.test(name)))
-      return "unrelated";
+    if (place === "unrelated") return place;
+    const home = this.#homePrefixes.find((one) => folder.startsWith(one));
+    const isInstalled = place === "installed";
+    if (home !== undefined && known.settingsFile.test(path.slice(home.length))) {
+      const isOfLibrary = this.#libraryFolders.some((root) => folder.startsWith(root));
+      const isDeeperProject = this.#belowProject(folder).length < folder.length - home.length + 1;
+      if (isInstalled ? isOfLibrary : !isDeeperProject) return "settings";
+    }
+    if (isInstalled) return place;
+    if (isToolsFile(path) || (folder === home && known.loginFiles.test(name))) return "unrelated";
     return this.#isInstalledLibrary(folder, name) || this.#isInstalledPart(path)
       ? "installed"
       : place;
@@ -244,11 +293,11 @@ export class UserFiles {
 
   /** @param path - the folder itself, or a path in it */
   #placeOfFolder(folder: string, path: string): Place {
-    if (known.packageFolder.test(folder) || known.libraryFolder.test(this.#belowProject(folder)))
-      return "installed";
+    const { packages, libraries, outer } = known.softwareFolders;
+    if (packages.test(folder) || libraries.test(this.#belowProject(folder))) return "installed";
     const isBelow = (root: string) => this.#isBelow(folder, root);
-    if (this.#isInCache(folder) || known.recordsFolder.test(folder)) return "unrelated";
-    if (!this.#isInProject(folder) && known.outerLibraryFolder.test(folder)) return "installed";
+    if (this.#isToolsFolder(folder)) return "unrelated";
+    if (!this.#isInProject(folder) && outer.test(folder)) return "installed";
     const { root, names = [] } = this.#temporaryRoots.find((one) => isBelow(one.root)) ?? {};
     const [entry = ""] = path.slice(root?.length).split("/", 1);
     const isTemporary =
@@ -256,12 +305,13 @@ export class UserFiles {
       !this.#isInProject(folder) &&
       names.some((one) => entry.startsWith(one));
     if (isTemporary && !this.#predatesRun(root, entry)) return "unrelated";
-    if (
-      (!isTemporary && this.#systemFolders.some(isBelow)) ||
-      this.#isInInstallation(resolve(folder))
-    )
-      return "installed";
+    const isOfSystem =
+      !isTemporary &&
+      !known.siteData.test(folder) &&
+      (this.#systemFolders.some(isBelow) || this.#libraryFolders.some(isBelow));
+    if (isOfSystem || this.#isInInstallation(resolve(folder))) return "installed";
     if (!this.isSharedWithSubmitter(join(folder, "_"))) return "unrelated";
+    if (this.#isValueCache(folder)) return "cache";
     return isTemporary ? "temporary" : "user";
   }
 

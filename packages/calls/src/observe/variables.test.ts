@@ -1,5 +1,8 @@
 // Which variables can be dependencies, and what is stored of them.
-import { expect, test } from "vitest";
+import { mkdtempSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { isUsersVariable, variableState } from "./variables.js";
 
 test.each(["RATE", "DATA_PATH", "ENV", "TERMS", "BASH_FUNC_fit%%", "BASH_FUNC_mlp%%"])(
@@ -18,7 +21,7 @@ test.each([
   ["RATE", undefined, ""],
   ["MAX_TOKENS", "1", "6b86b273ff34fce1"],
   ["SORT_KEY", "1", "6b86b273ff34fce1"],
-  ["HF_TOKEN", "1", "set"],
+  ["HF_TOKEN", "hf_QwErTy12uIoP34aSdF56gHjKlZxCvBnM", "set"],
   ["HF_TOKEN", undefined, ""],
   ["OPENAI_API_KEY", "1", "set"],
   ["AWS_SECRET_ACCESS_KEY", "1", "set"],
@@ -30,3 +33,31 @@ test.each([
 test("a word that names a property of all objects is not set", () => {
   expect(variableState("constructor", {})).toBe("");
 });
+
+test("JOB_ID is the job's only under Grid Engine", () => {
+  const environments = [{}, { SGE_TASK_ID: "undefined" }];
+  expect(environments.map((env) => isUsersVariable("JOB_ID", env))).toEqual([true, false]);
+});
+
+test.each(["HIGH_PASS", "DB_PASS", "EOS_TOKEN"])(
+  "%s counts, by a hash that only its user can make",
+  (name) => {
+    const folder = mkdtempSync(join(tmpdir(), "acme-variables-"));
+    onTestFinished(() => {
+      vi.unstubAllEnvs();
+      rmSync(folder, { recursive: true });
+    });
+    const stateOf = (user: string, value: string) => {
+      vi.stubEnv("ACME_HOME", join(folder, user));
+      return variableState(name, { [name]: value });
+    };
+    const states = [
+      stateOf("ada", "1"),
+      stateOf("ada", "5"),
+      stateOf("bob", "1"),
+      stateOf("ada", "1"),
+    ];
+    expect(states.map((state) => states.indexOf(state))).toEqual([0, 1, 2, 0]);
+    expect(statSync(join(folder, "ada/key")).mode & 0o777).toBe(0o600);
+  },
+);

@@ -8,11 +8,11 @@ import {
   type CommandSpec,
   fillText,
   fillWords,
-  isSecret,
   type Template,
   templateText,
   variableState,
 } from "@acme/calls";
+import { mayBeCredential } from "@acme/runtime/exemptions";
 import { isList, isPlainObject } from "@acme/runtime/values";
 import { ArgumentError } from "../errors.js";
 import type { MapCalls } from "../graph/packers.js";
@@ -162,10 +162,11 @@ const redirection = /(?<![>=-])>(?![>&=])\s*(?!\/dev\/)([^\s;&|<>()'"{}$]+)(?=$|
  * shell would otherwise compute its remaining calls with different settings.
  */
 function rejectChangedVariables({ script }: CommandSpec): void {
-  // Earlier releases stored the hash of a secret, and nothing for an empty variable.
+  // The plan compares possible credentials, whose states only their owner can make. Earlier releases stored nothing
+  // for an empty variable.
   const isSame = (name: string, state: string) =>
+    (mayBeCredential(name) && state !== "") ||
     state === variableState(name) ||
-    (isSecret(name) && state !== "") ||
     (state === "" && !process.env[name]);
   const [name] =
     Object.entries(script?.inherited ?? {}).find(([one, state]) => !isSame(one, state)) ?? [];

@@ -4,10 +4,19 @@
 // verdicts.ts calls one of three rules, depending on how the dependency is known: `observedChange` if the call was seen
 // to use it, `namedChange` if its arguments, declarations or script name it, and `fileChange` for a file whose verdict
 // is already decided. The first two return undefined if the difference does not matter.
-import { type FileGroup, isFileDependency, isValueDependency } from "./dependency.js";
+
+import { isIncidental, isLog, isNote, isProjectText } from "@acme/runtime/exemptions";
+import {
+  type FileGroup,
+  isFileDependency,
+  isValueDependency,
+  privateStateMark,
+} from "./dependency.js";
 import type { Difference } from "./difference.js";
-import { folderOf, isIncidental, isLog, isNote, nameOf, typeOf } from "./file-names.js";
+import { folderOf, typeOf } from "./file-names.js";
 import { type FileStamp, isAbsent } from "./file-versions.js";
+import type { Evidence } from "./plan-types.js";
+import { leadsElsewhere } from "./pointers.js";
 import type { RunOutputs } from "./run-outputs.js";
 import { describeRead, noRun, parseRead } from "./run-reads.js";
 import type { ShadowFinder } from "./search-paths.js";
@@ -30,7 +39,7 @@ export interface CallFacts {
   mayGoBySize(path: string, folder: string): boolean;
 }
 
-export interface RunFacts {
+export interface RunFacts extends Pick<Evidence, "isAcmes" | "pointers" | "today" | "cwd"> {
   readonly outputs: RunOutputs;
   /** The files that any call has read. */
   readonly opened: ReadonlySet<string>;
@@ -47,11 +56,22 @@ export function observedChange(
 ): Change | undefined {
   const { before, now } = difference;
   const [kind, name] = before;
+  if (before[0] === "pointer") {
+    const event =
+      now[2] === "" ? "no longer leads to the files that were read" : "leads to other files";
+    const reason = `the variable ${name} ${event}`;
+    return leadsElsewhere(before, call, run) ? { verdict: "doubtful", reason } : undefined;
+  }
   if (isValueDependency(now)) return valueChange(difference, run);
   if (kind === "listing") return listingChange(difference, call, run);
   if (kind === "glob") return namesChange("outdated", unseenNames(difference, call), run);
   const path = run.shown(name);
   const isLoss = isAbsent(now[2] as FileStamp);
+  if (kind === "cache")
+    return {
+      verdict: "doubtful",
+      reason: `the cache entry ${path} ${isLoss ? "is gone" : "changed"}`,
+    };
   if ((kind === "output" || kind === "declared") && !difference.isUnsure) {
     const verdict = kind === "output" ? "doubtful" : "outdated";
     return { verdict, reason: `${path} ${isLoss ? "is missing" : "was overwritten"}` };
@@ -73,6 +93,9 @@ export function fileChange(
   const event = isLoss ? "was deleted" : wasAbsent ? "is new" : "changed";
   return { verdict, reason: `${shown(before[1])} ${event}`, isLoss: isLoss === true };
 }
+
+const keyNameOf = (state: string): string =>
+  state.slice(0, Math.max(0, state.indexOf(privateStateMark)));
 
 function valueChange(
   { before, now }: Difference,
@@ -108,6 +131,11 @@ function valueChange(
   if (kind === "variable") {
     const [, functionName] = /^BASH_FUNC_(.*)(?:%%|\(\))$/.exec(name) ?? [];
     const subject = functionName ? `the shell function ${functionName}` : `the variable ${name}`;
+    const [oldKey, newKey] = [oldState, newState].map((one) => keyNameOf(`${one}`));
+    if (oldKey && newKey && oldKey !== newKey)
+      return doubt(
+        `${subject} may be a secret, and was recorded by another user or with another ACME_HOME`,
+      );
     return {
       verdict: "outdated",
       reason: `${subject} ${newState === "" ? "is no longer set" : "changed"}`,
@@ -150,6 +178,9 @@ function namesChange(
   return { verdict, reason: `${shown(removed)} was deleted`, isLoss: true };
 }
 
+/** In a listing, acme's own files and the folders of runs are alike, and unlike all others. */
+const acmesKind = "acme";
+
 const isBelow = ({ kind, listing }: FileGroup, path: string): boolean =>
   kind === "folder" && `${path}/`.startsWith(listing?.slice(0, -1) ?? "\0");
 
@@ -162,19 +193,32 @@ function listingChange(difference: Difference, call: CallFacts, run: RunFacts): 
   const reads = call.reads();
   const readCounts = new Map<string, number>();
   const counts = new Map<string, number>();
-  for (const name of names) {
-    const [path, type] = [`${folder}/${name}`, typeOf(name)];
-    if (run.outputs.get(path) !== undefined) continue;
-    counts.set(type, (counts.get(type) ?? 0) + 1);
-    if (reads.has(path)) readCounts.set(type, (readCounts.get(type) ?? 0) + 1);
+  const kindOf = (path: string) => (run.isAcmes(path) ? acmesKind : typeOf(path));
+  const oldPaths = names
+    .map((name) => `${folder}/${name}`)
+    .filter((path) => !run.outputs.get(path));
+  for (const path of oldPaths) {
+    const kind = kindOf(path);
+    counts.set(kind, (counts.get(kind) ?? 0) + 1);
+    if (reads.has(path)) readCounts.set(kind, (readCounts.get(kind) ?? 0) + 1);
   }
+  const notes = oldPaths.filter(isNote);
+  const areNotesData =
+    notes.some((path) => reads.has(path)) ||
+    2 * notes.filter((path) => !isProjectText(path)).length > oldPaths.length;
   const verdictFor = (path: string) => {
-    const [type, readCount] = [typeOf(path), readCounts.get(typeOf(path))];
-    if (reads.has(path) || (readCount !== undefined && readCount === counts.get(type)))
+    const kind = kindOf(path);
+    const readCount = readCounts.get(kind);
+    if (reads.has(path) || (readCount !== undefined && readCount === counts.get(kind)))
       return "outdated";
-    if (isNote(path) || (readCount === undefined && readCounts.size > 0)) return undefined;
-    if (readCount === undefined && isIncidental(path) && !isMostCommon(type, counts))
-      return undefined;
+    if (isNote(path)) {
+      if (!areNotesData) return undefined;
+    } else if (readCount === undefined) {
+      const isAside = kind === acmesKind || isIncidental(path);
+      // A walk through the project also lists the folders of runs, which mostly hold acme's files.
+      const isLikeMost = isMostCommon(kind, counts) && !run.isAcmes(`${folder}/`);
+      if (readCounts.size > 0 || (isAside && !isLikeMost)) return undefined;
+    }
     // The user has passed this folder as an argument, so its files are certainly input.
     return call.groups.some((group) => isBelow(group, folder)) ? "outdated" : "doubtful";
   };
@@ -210,9 +254,12 @@ export function namedChange(
     // `stat -c %s` looks like `test -f`. In a folder that a program was given for nothing else, sizes count.
     const isResized = (before[2] as FileStamp).bytes !== (now[2] as FileStamp).bytes;
     const countsBySize = () =>
-      isResized && !isIncidental(path) && call.mayGoBySize(path, folderOf(group.listing ?? ""));
+      isResized &&
+      !isLog(path) &&
+      !isNote(path) &&
+      call.mayGoBySize(path, folderOf(group.listing ?? ""));
     if (kind === "folder" && !countsBySize()) return undefined;
-  } else if (kind === "folder" && (isLog(path) || isNote(path))) return undefined;
+  } else if (kind === "folder" && (isLog(path) || isProjectText(path))) return undefined;
   return fileChange("outdated", difference, run);
 }
 
@@ -231,8 +278,11 @@ function contentsChange(
   // A folder that was created for outputs is not an input, whatever else is put there later.
   if (inputs.length === 0 && files.some((path) => run.outputs.get(path))) return undefined;
   const types = new Set(inputs.map(typeOf));
+  const hasNotes = inputs.some((name) => isNote(name) && !isProjectText(name));
   const isData = (path: string) =>
-    !isNote(nameOf(path)) && (!isIncidental(path) || types.has(typeOf(path)));
+    isNote(path)
+      ? hasNotes && !isProjectText(path)
+      : !isIncidental(path) || types.has(typeOf(path));
   const { added, removed } = difference;
   return namesChange(
     "outdated",

@@ -16,11 +16,12 @@ import { parseRead, readName } from "./run-reads.js";
  * - `code`: a script, program or library that it read, executed or loaded.
  * - `updated`: a file that it read and then changed or removed, as it left it.
  * - `output`: a file that it made, and that belongs to its result. `declared` if `makes` names it.
+ * - `cache`: an entry of a cache from which it took a value.
  * - `nearby`: a file of a snapshot, which a call that is not fully observed may have used.
  * - `contents`: the names of all files that a folder or glob among the arguments or `needs` stands for.
  */
 export type FileKind =
-  "file" | "named" | "code" | "updated" | "output" | "declared" | "nearby" | "contents";
+  "file" | "named" | "code" | "updated" | "output" | "declared" | "cache" | "nearby" | "contents";
 
 /**
  * - `listing`: the entries of a folder, of which the call may have picked any. Subfolders end in a slash.
@@ -33,6 +34,7 @@ export type NamesKind = "listing" | "glob";
  * - `size`, `age`: what the call asked of a file that it need not have read.
  * - `link`: the target of a link.
  * - `variable`: a hash of its value in the submitting program; empty if it is not set.
+ * - `pointer`: the places that a variable of the submitting program leads to; see `pointers.ts`.
  * - `context`: a hash of its command line or time zone; see {@link contextNames}.
  * - `setting`: a hash of a seed, or of settings of figures or texts, in a Python program; empty by default.
  * - `module`: the hash of a module's text. `version`: the `code_hash` of the function and its scripts.
@@ -50,6 +52,7 @@ export type ValueKind =
   | "age"
   | "link"
   | "variable"
+  | "pointer"
   | "context"
   | "setting"
   | "module"
@@ -64,6 +67,12 @@ export type ValueKind =
 
 /** Observers record these like variables, whose names cannot contain `=`. */
 export const contextNames = { commandLine: "=command line", timeZone: "=time zone" } as const;
+
+/** The state of a variable that holds a credential, whatever its value. */
+export const credentialState = "set";
+
+/** In the state of a variable, this follows the name of the private key with which its hash was made. */
+export const privateStateMark = "@";
 
 export type FileDependency = readonly [kind: FileKind, path: string, state: FileVersion];
 export type NamesDependency = readonly [kind: NamesKind, path: string, state: readonly string[]];
@@ -166,4 +175,6 @@ export interface RevisionRecord {
   /** Why none of these calls is fully observed, if so. */
   readonly gap?: string | undefined;
   readonly snapshot?: Snapshot | undefined;
+  /** The version of the rules by which it was recorded; see `migrations/exemptions.ts`. */
+  readonly rules?: number | undefined;
 }

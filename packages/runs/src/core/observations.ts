@@ -3,7 +3,9 @@
 //
 // The lines of one process are in order, but those of different workers are not. So attempts are linked only
 // when they are looked up, and the last state of an output goes by the lines' times.
+
 import type { CodeUse } from "@acme/protocol";
+import { isIncidental } from "@acme/runtime/exemptions";
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import { type Dependency, isRead } from "./dependency.js";
 import type { FileStamp } from "./file-versions.js";
@@ -195,10 +197,10 @@ export class Observations {
     return new Set(modules.map(([path]) => path));
   }
 
-  /** The outputs of calls that were not observed, which the run's owner has found. */
+  /** The outputs of calls that were not observed, which the run's owner has found. Anybody may have made a figure. */
   get unattributed(): string[] {
     return [...this.outputs].flatMap(([path, { writers }]) =>
-      writers.every(({ attempt }) => attempt.id === wholeRun) ? path : [],
+      writers.every(({ attempt }) => attempt.id === wholeRun) && !isIncidental(path) ? path : [],
     );
   }
 }

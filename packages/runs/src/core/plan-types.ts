@@ -1,5 +1,6 @@
 // The input and output types of `plan`, which decides which results to keep and which calls to compute. A
 // plan is accepted when it is stored with the run. Revisions number the accepted plans.
+
 import type {
   Acceptance,
   FileGroup,
@@ -11,6 +12,7 @@ import type { FileStamp, FileTable } from "./file-versions.js";
 import type { CallList, MatchedCalls } from "./match-calls.js";
 import type { Observations } from "./observations.js";
 import type { ObservationGap, StaleOutput } from "./observed-lines.js";
+import type { Pointers } from "./pointers.js";
 import type { Listing } from "./snapshots.js";
 
 /** The newest complete result of a call, whether or not it is still valid. */
@@ -81,6 +83,9 @@ export interface Evidence {
   readonly codeData: ReadonlySet<string>;
   /** Whether any call names a file or has read it. */
   isKnownInput(path: string): boolean;
+  /** Whether a path is one of acme's own files or a run's folder, and the calls' code does not name it. */
+  readonly isAcmes: (path: string) => boolean;
+  readonly pointers: Pointers;
   /** Whether the user has excluded a path. */
   readonly isIgnored: (path: string) => boolean;
 }

@@ -1,6 +1,6 @@
 // When the user undoes an edit, a result from before that edit may be valid again. `isRestorable` checks that for
 // one stored version of a result: its dependencies must be unchanged, and its output files intact.
-import { isLog } from "./file-names.js";
+import { isLog } from "@acme/runtime/exemptions";
 import type { FileStamp } from "./file-versions.js";
 import type { Attempt } from "./observations.js";
 import { type Output, wholeRun } from "./observed-lines.js";

@@ -1,9 +1,10 @@
 // Calls may write files, which later calls read. `RunOutputs` answers questions about these files, for deciding
 // which results are outdated: whether several calls write a file (`isShared`), which attempts made it (`makersOf`),
 // and which earlier attempts an attempt depends on because it used their files (`sourcesOf`).
+import { isLog } from "@acme/runtime/exemptions";
 import { getOrInsert } from "@acme/runtime/values";
 import { type Dependency, isRead } from "./dependency.js";
-import { folderOf, isLog, typeOf } from "./file-names.js";
+import { folderOf, typeOf } from "./file-names.js";
 import type { Attempt, Observations, OutputHistory } from "./observations.js";
 import { wholeRun } from "./observed-lines.js";
 

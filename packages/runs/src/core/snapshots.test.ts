@@ -34,6 +34,24 @@ test.each([
   expect([...run.plan().gaps]).toEqual([gap]);
 });
 
+test.each([
+  ["images/a.png=2", "images/a.png changed"],
+  ["images/b.png", "images/b.png is new"],
+  ["raw/plot.png, raw/notes.md, images/plot.pdf, runs/first.h5=2", undefined],
+])("beside images and other runs, the doubt after %j is: %s", (edits, reason) => {
+  const run = unobserved();
+  run.edit("images/a.png, runs/first.h5");
+  run.run((input) => run.edit(`out/${input}.png`)).edit(`${edits}, -out/a.png`);
+  expect(run.verdicts()).toEqual(reason ? [`doubtful 0,1: ${reason}`] : []);
+});
+
+test("`needs` that is given afterwards does not hide a change of its files", () => {
+  const run = finished({ hasTooManyFiles: true });
+  run.edit("raw/b.csv=2");
+  run.groupsOf = (input) => [{ kind: "needed", files: [absolute(`raw/${input}.csv`)] }];
+  expect(run.plan().unchecked).toEqual([1]);
+});
+
 test("ignored files do not count", () => {
   const run = finished();
   run.edit("raw/a.csv=2, raw/c.csv, -out/a.csv");

@@ -1,8 +1,9 @@
 // For some calls, acme cannot observe all the files that they use. It then relies on a "snapshot": the sizes and
 // times of the files around the map. A file that appears while such calls run is taken as their output
 // (`closeSnapshot`). Any other file is one that they may have used, so it becomes a dependency (`nearbyEntries`).
+import { isIncidental } from "@acme/runtime/exemptions";
 import type { FileDependency, Snapshot } from "./dependency.js";
-import { folderOf } from "./file-names.js";
+import { folderOf, typeOf } from "./file-names.js";
 import { absentFile, type FileStamp, hasSameSizeAndTime, unknownFile } from "./file-versions.js";
 import type { Output } from "./observed-lines.js";
 import type { RunOutputs } from "./run-outputs.js";
@@ -69,7 +70,8 @@ export function closeSnapshot(
 }
 
 /**
- * The dependencies that a snapshot stands for. New files count only in the subfolders that held data.
+ * The dependencies that a snapshot stands for. New files count only in the subfolders that held data, and new figures
+ * and documents only beside others of their type.
  *
  * @param cwd - where people keep scripts and notes beside the data
  */
@@ -79,10 +81,10 @@ export function nearbyEntries(
   { outputs, cwd }: { readonly outputs: RunOutputs; readonly cwd: string },
 ): FileDependency[] {
   const inputs = new Map(files.filter(([path]) => outputs.get(path) === undefined));
-  const dataFolders = new Set(Array.from(inputs.keys(), folderOf));
+  const groupOf = (path: string) => `${folderOf(path)}/${isIncidental(path) ? typeOf(path) : ""}`;
+  const groups = new Set(Array.from(inputs.keys(), groupOf));
   for (const path of listing?.keys() ?? []) {
-    const folder = folderOf(path);
-    if (inputs.has(path) || folder === cwd || !dataFolders.has(folder)) continue;
+    if (inputs.has(path) || folderOf(path) === cwd || !groups.has(groupOf(path))) continue;
     if (!outputs.explainsNew(path)) inputs.set(path, absentFile);
   }
   return Array.from(inputs, ([path, stamp]) => ["nearby", path, stamp]);

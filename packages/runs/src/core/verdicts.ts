@@ -7,7 +7,9 @@
 // - the code, variables and software of its revision;
 // - the snapshot of nearby files (snapshots.ts), if its call was not fully observed;
 // - all of this for each attempt whose output it has read, or has found and left as it was.
+
 import { addTo, getOrInsert } from "@acme/runtime/values";
+import { CallUses } from "./call-uses.js";
 import {
   type CallFacts,
   type Change,
@@ -26,7 +28,6 @@ import {
   type Today,
 } from "./dependency.js";
 import { type Difference, difference, isSameFile } from "./difference.js";
-import { folderOf } from "./file-names.js";
 import { absentFile, type FileStamp, isAbsent, unknownFile } from "./file-versions.js";
 import { GrownLists } from "./grown-lists.js";
 import type { Attempt } from "./observations.js";
@@ -101,7 +102,9 @@ export class Verdicts {
       kind === "version" ? map.code.version : today.value(kind, name);
     this.#surroundings = { today: { ...today, value }, outputs, activeUntilMs, isIgnored };
     const shadowed = shadowFinder(evidence);
-    this.#runFacts = { outputs, opened: observations.opened, shown, shadowed };
+    const { opened } = observations;
+    const { isAcmes, pointers, cwd } = evidence;
+    this.#runFacts = { outputs, opened, shown, shadowed, isAcmes, pointers, today, cwd };
     const accepted = acceptances.filter(({ untilUpdate }) => !(untilUpdate && updates));
     this.#comparer = new Comparer(this.#surroundings, accepted);
     this.#grownLists =
@@ -110,8 +113,7 @@ export class Verdicts {
 
   /** Returns the changes that concern a result: for each list of its dependencies, the first of each verdict. */
   of(result: Subject): readonly Finding[] {
-    const attempts = this.#evidence.observations.of(result.id, result.revision);
-    return this.#withSources(result, attempts);
+    return this.#withSources(result, this.#attemptsOf(result));
   }
 
   /** Why a result is not fully observed. Empty if it is. */
@@ -124,9 +126,29 @@ export class Verdicts {
   isUnchecked(result: Subject): boolean {
     const { snapshot } = this.#recordOf(result.revision) ?? {};
     if (snapshot === undefined || snapshot.files !== undefined) return false;
-    if (result.revision <= this.#evidence.earlierUntil || this.gapsOf(result).length === 0)
-      return false;
-    return !this.#map.groupsOf(result.id).some(({ kind }) => kind === "needed");
+    return this.#hasGaps(result, this.#attemptsOf(result)) && !this.#hasNeeds(result);
+  }
+
+  #attemptsOf({ id, revision }: Subject): readonly Attempt[] {
+    return this.#evidence.observations.of(id, revision);
+  }
+
+  #hasGaps(subject: Subject, attempts: readonly Attempt[]): boolean {
+    if (attempts.some(({ gaps }) => gaps.length > 0)) return true;
+    return subject.revision <= this.#evidence.earlierUntil
+      ? !this.#evidence.wasObserved(subject)
+      : !!this.#recordOf(subject.revision)?.gap;
+  }
+
+  /** Whether `needs` replaces the snapshot. Declared afterwards, it does so only if its files are older than the call. */
+  #hasNeeds({ id, revision, endedMs }: Subject): boolean {
+    const { table, today } = this.#evidence;
+    const needed = this.#map.groupsOf(id).filter(({ kind }) => kind === "needed");
+    const isKnown = (path: string) => {
+      const { from = Infinity, mtimeMs } = table.at(path, revision) ?? today.file(path);
+      return from <= revision || mtimeMs <= endedMs;
+    };
+    return needed.length > 0 && needed.every(({ files }) => files.every(isKnown));
   }
 
   /** Whether something that counts for all calls of a revision has changed, accepted or not. */
@@ -195,10 +217,8 @@ export class Verdicts {
   ): Finding[] {
     const { id, revision } = subject;
     const isEarlier = revision <= this.#evidence.earlierUntil;
-    const hasGaps =
-      attempts.some(({ gaps }) => gaps.length > 0) ||
-      (isEarlier ? !this.#evidence.wasObserved(subject) : !!this.#recordOf(revision)?.gap);
-    let reads: ReadonlySet<string> | undefined;
+    const hasGaps = this.#hasGaps(subject, attempts);
+    const uses = new CallUses(attempts, this.#evidence);
     const groups = this.#map.groupsOf(id);
     const needs = (path: string) =>
       groups.some(({ kind, files }) => kind === "needed" && files.includes(path));
@@ -208,13 +228,9 @@ export class Verdicts {
       findings: [],
       groups,
       isFullyObserved: !hasGaps && !isEarlier,
-      reads: () => (reads ??= this.#readsOf(attempts)),
-      mayGoBySize: (path, folder) => this.#mayGoBySize(attempts, { path, folder, isEarlier }),
-      hasOwnVersion: (path) =>
-        inquiry.reads().has(path) ||
-        attempts.some(({ used }) =>
-          used.some((one) => one[1] === path && (one[0] === "named" || one[2] === "absent")),
-        ),
+      reads: () => uses.reads(),
+      mayGoBySize: (path, folder) => uses.mayGoBySize(path, folder, isEarlier),
+      hasOwnVersion: (path) => uses.hasOwnVersion(path),
     };
     for (const attempt of attempts) this.#judgeObserved(attempt, inquiry, isSource);
     // An earlier release observed the files that calls read, but not their listings.
@@ -227,10 +243,10 @@ export class Verdicts {
         observedChange(one, inquiry, this.#runFacts),
       );
     }
-    if (hasGaps || isEarlier) this.#judgeSnapshot(inquiry, { isEarlier, hasGaps, isSource });
+    if (hasGaps || isEarlier)
+      this.#judgeSnapshot(subject, inquiry, { isEarlier, hasGaps, isSource });
     const { findings } = inquiry;
-    if (!findings.some(({ isLoss }) => isLoss) || !this.#isAllGone(attempts, inquiry))
-      return findings;
+    if (!findings.some(({ isLoss }) => isLoss) || !uses.isAllGone(groups)) return findings;
     // The inputs of a call may be cleared away once its outputs exist, which are no worse for it.
     if (isSource) return findings.filter(({ isLoss }) => !isLoss);
     if (findings.some(({ differences }) => differences.some(leavesOthers))) return findings;
@@ -349,26 +365,27 @@ export class Verdicts {
       return settings.flatMap(([kind, name]): Dependency[] => {
         if (known?.includes(`${kind} ${name}`) !== false) return [];
         if (kind === "streams" && copiedGenerator) return [[kind, copiedGenerator, ""]];
-        return kind === "variable" ? [[kind, name, ""]] : [];
+        return kind === "variable" || kind === "pointer" ? [[kind, name, ""]] : [];
       });
     });
   }
 
   #judgeSnapshot(
+    subject: Subject,
     inquiry: Inquiry,
     { isEarlier, hasGaps, isSource }: Record<string, boolean>,
   ): void {
-    const { observations, listing, cwd, scripts, codeData, isKnownInput, isIgnored } =
+    const { observations, listing, cwd, scripts, codeData, isKnownInput, isIgnored, isAcmes } =
       this.#evidence;
     const { outputs } = this.#map;
     const snapshot = this.#recordOf(inquiry.recorder.revision)?.snapshot;
     if (snapshot === undefined) return;
-    if (!inquiry.groups.some(({ kind }) => kind === "needed")) {
+    if (!this.#hasNeeds(subject)) {
       const entries = () => {
         const modules = new Map(observations.modulesOf(inquiry.recorder.revision));
         return nearbyEntries(snapshot, listing(), { outputs, cwd }).filter(([, path, stamp]) => {
           if ([scripts, modules, codeData].some((code) => code.has(path))) return false;
-          if (isIgnored(path) || path === this.#evidence.batchScript) return false;
+          if (isIgnored(path) || isAcmes(path) || path === this.#evidence.batchScript) return false;
           return !isEarlier || (!isKnownInput(path) && (hasGaps || isAbsent(stamp)));
         });
       };
@@ -397,59 +414,15 @@ export class Verdicts {
       ]),
     );
     this.#addFindings(this.#comparer.compareOnce(entries, inquiry), inquiry, (one) =>
-      isIgnored(one.before[1]) ? undefined : observedChange(one, inquiry, this.#runFacts),
+      isIgnored(one.before[1]) || isAcmes(one.before[1])
+        ? undefined
+        : observedChange(one, inquiry, this.#runFacts),
     );
   }
 
   /** The revisions of earlier releases share the record that was made when this one first saw the run. */
   #recordOf(revision: number): RevisionRecord | undefined {
     return this.#evidence.revisions.get(Math.max(revision, this.#evidence.earlierUntil));
-  }
-
-  #entriesOf(attempts: readonly Attempt[]): Dependency[] {
-    const { observations } = this.#evidence;
-    return attempts
-      .flatMap((one) => [
-        ...observations.listsOf(one),
-        one.persistent.slice(0, one.persistentCount),
-      ])
-      .flat();
-  }
-
-  #readsOf(attempts: readonly Attempt[]): Set<string> {
-    const paths = new Set<string>();
-    for (const entry of this.#entriesOf(attempts)) {
-      const [kind, path] = entry;
-      if (isRead(entry)) paths.add(path);
-      else if (kind !== "listing") continue;
-      let folder = kind === "listing" ? path : folderOf(path);
-      for (; folder !== "" && !paths.has(`${folder}/`); folder = folderOf(folder))
-        paths.add(`${folder}/`);
-    }
-    return paths;
-  }
-
-  /** An earlier release saw no tests, so its calls may have asked about any file that none of them read. */
-  #mayGoBySize(
-    attempts: readonly Attempt[],
-    { path, folder, isEarlier }: { path: string; folder: string; isEarlier: boolean },
-  ): boolean {
-    if (isEarlier ? this.#runFacts.opened.has(path) : !attempts.some((one) => one.ranPrograms))
-      return false;
-    const entries = this.#entriesOf(attempts);
-    if (entries.some((one) => isRead(one) && one[1].startsWith(`${folder}/`))) return false;
-    return isEarlier || entries.some(([kind, name]) => kind === "path" && name === path);
-  }
-
-  /** Whether all input files of a call have been deleted. */
-  #isAllGone(attempts: readonly Attempt[], { groups }: Inquiry): boolean {
-    const { today, codeData } = this.#evidence;
-    const observed = this.#entriesOf(attempts).flatMap(([kind, path, state]) =>
-      (kind === "file" || kind === "updated") && !isAbsent(state) ? path : [],
-    );
-    const named = groups.flatMap(({ kind, files }) => (kind === "named" ? files : []));
-    const inputs = (observed.length > 0 ? observed : named).filter((path) => !codeData.has(path));
-    return inputs.length > 0 && inputs.every((path) => isAbsent(today.file(path)));
   }
 
   /** Applies a rule to differences, and adds a finding for the first of each origin and verdict. */

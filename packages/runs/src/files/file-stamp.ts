@@ -2,6 +2,7 @@
 
 import type { Stats } from "node:fs";
 import { join } from "node:path";
+import { isToolState } from "@acme/runtime/exemptions";
 import { entriesIn, type FolderEntry, hasSharedInode, statNow } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import type { FileStamp } from "../core/file-versions.js";
@@ -37,10 +38,6 @@ export function visibleNames(folder: string): string[] {
     (entry.isSymbolicLink() && statOf(join(folder, entry.name))?.isDirectory());
   return entries.map((entry) => (isFolder(entry) ? `${entry.name}/` : entry.name)).sort();
 }
-
-/** Whether a name is one under which tools keep their own state, such as `.git`. */
-const isToolState = (name: string): boolean =>
-  name.startsWith(".") || name === "__pycache__" || name === "node_modules";
 
 /**
  * The files below a folder, relative to it and sorted, without hidden ones and without run folders.

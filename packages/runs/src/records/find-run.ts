@@ -4,8 +4,9 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { ArgumentError, expectKind } from "@acme/protocol";
-import { entriesIn, systemErrorCode } from "@acme/runtime/files";
+import { entriesIn, readTextNow, systemErrorCode } from "@acme/runtime/files";
 import type { Frontend } from "@acme/runtime/text";
+import { orElse } from "@acme/runtime/values";
 import { NoRunError } from "../errors.js";
 import { statOf } from "../files/file-stamp.js";
 import { knownRun, readRunFile } from "./run-description.js";
@@ -77,6 +78,16 @@ export async function findRun(dir: string, { name }: WhichRun = {}): Promise<Sto
 
 /** Whether the folder holds several runs, so that a name is needed to select one. */
 export const holdsSeveral = (folder: string): boolean => listFunctions(folder).length > 1;
+
+/** The names of the runs in a folder, as in their files' names. Empty if it is no run folder, or cannot be read. */
+export function runNamesIn(folder: string): string[] {
+  const nameOf = (guest: string | undefined): string[] => {
+    const text = readTextNow(runPaths(folder, { name: guest ?? "", isGuest: !!guest }).run);
+    const { name } = JSON.parse(text ?? "{}");
+    return typeof name === "string" ? [name] : [];
+  };
+  return orElse(() => listFunctions(folder).flatMap(nameOf), []);
+}
 
 /** Lists the functions with records in the folder. An undefined entry stands for the folder's first function. */
 function listFunctions(folder: string): (string | undefined)[] {

@@ -119,6 +119,14 @@ export function runPaths(folder: string, location: RunPathOptions): RunPaths {
   };
 }
 
+/** Whether an entry of a run folder is one that acme writes for the run of this name. */
+export function isRunFile(entry: string, name: string): boolean {
+  const rest = entry.startsWith(name) ? entry.slice(name.length) : "";
+  if (/^(?:(?:\.before-\d+)?\.h5|_payload|_\d+\.(?:\w+\.)?(?:h5|msgpack|pickle))$/.test(rest))
+    return true;
+  return /^(?:(?:provenance|failures)\.json|report\.html)$/.test(entry.replace(`_${name}.`, "."));
+}
+
 /** The folder where workers write a revision's results before they are moved to their final names. */
 export const stagingFolder = (
   paths: Pick<RunPaths, "payload" | "name">,

@@ -89,6 +89,15 @@ export const ownCacheNames = words(
   "mesa_shader_cache mesa_shader_cache_db go-build node deno typescript ccache pint astropy arviz keras",
 );
 
+/**
+ * Any other file in such a folder may hold a value that stands in for data. The group is the name of the folder's
+ * entry, which is a library's own if it is one of those names.
+ */
+export const valueCache = /\/(?:\.cache|Library\/Caches)\/([^/]*)/;
+
+/** The folder of one entry of `joblib.Memory`, if the folder above it has the function's text. */
+export const joblibEntry = { folder: /\/[0-9a-f]{32}\/$/, witness: "../func_code.py" };
+
 /** Folders that tools manage for themselves, wherever they are. They are matched below the project. */
 export const ownFolders = {
   /** Compiled from sources, which count. */
@@ -105,6 +114,8 @@ export const ownFolders = {
 export const ownFiles = {
   /** Numba's compiled functions. */
   numba: /\.py\d+(?:\.\d+\.nbc|\.nbi)(?:\.tmp\.\w+)?$/,
+  /** JAX's compiled functions. */
+  jax: /-[0-9a-f]{64}-(?:cache|atime)$/,
   /** Matplotlib's index of fonts. */
   fonts: /\/fontlist-v[\d.]+\.json(?:\.matplotlib-lock)?$/,
   /** NFS keeps a deleted file under such a name while it is open. */
@@ -134,7 +145,7 @@ export const temporaryName = /(?:^|[^a-z])(?:local)?te?mp(?:dir|s|orary)?(?:$|[^
 
 /** The name prefixes of the temporary folders that tools create for themselves. `mktemp` uses `tmp`. */
 export const toolTemporaryNames = words(
-  "pymp- joblib_ torchinductor_ Rtmp hsperfdata_ tsx- node-compile-cache",
+  "pymp- joblib_memmapping_ torchinductor_ Rtmp hsperfdata_ tsx- node-compile-cache",
   "acme-script- acme-observe- acme-compile-cache- ompi. sem.",
 );
 

@@ -1,9 +1,11 @@
 // `readBatchScript` finds the files that a batch script refers to, so that a rerun notices when they change. It reads
 // the script's text and that of the scripts it sources. An array index usually points into a list file or a glob, so
 // these decide what each index means.
+
 import { homedir } from "node:os";
 import { basename, dirname, resolve } from "node:path";
 import { readTemplate, type ScriptFiles, templateText, tinyglobby } from "@acme/calls";
+import { knownFolders } from "@acme/runtime/exemptions";
 import {
   detectLanguage,
   isScriptOrProgram,
@@ -19,9 +21,6 @@ import { mentionsOf } from "./shell-scripts.js";
 /** Stands for the array index in a word. */
 const indexMark = "\u0002";
 const wildcard = /[*?]|\[.+\]/;
-/** The arguments of these commands are not inputs. */
-const nonInputCommands =
-  /^(?:rm|mkdir|rmdir|touch|chmod|module|ml|expr|let|tr|tee|mktemp|df|du|conda)$/;
 
 interface ScriptLocation {
   readonly path: string;
@@ -162,7 +161,7 @@ class ScriptPathCollector {
       this.inputs.add(`${args[0]}/${isFlat ? "" : "**/"}${pattern}`);
     } else if (name === "echo" || name === "printf") {
       for (const word of args) if (/^(?=\S*\w)\S*\*\S*$/.test(word)) this.inputs.add(word);
-    } else if (!nonInputCommands.test(name)) {
+    } else if (!knownFolders.scriptMentions.commands.test(name)) {
       for (const word of words) this.inputs.add(word).add(word.slice(word.indexOf("=") + 1));
     }
   }

@@ -1,20 +1,14 @@
 // If workers cannot observe which files a call opens, any file nearby may be one of its inputs, and a rerun must
 // check them all. `nearbyRoots` chooses the folders: the working directory, and those that the command names or
 // mounts. `listNearby` lists the files below them.
-import { basename, dirname, join, resolve } from "node:path";
+
+import { join, resolve } from "node:path";
 import { templateText, UserFiles } from "@acme/calls";
-import {
-  isIncidental,
-  type Listing,
-  type RunPaths,
-  rerunLimits,
-  stampFrom,
-  statOf,
-} from "@acme/runs";
+import { type Listing, type RunPaths, rerunLimits, stampFrom, statOf } from "@acme/runs";
+import { hiddenSettings, isLog, isNote, isProjectText } from "@acme/runtime/exemptions";
 import { entriesIn } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { commandSpec } from "../../command/command.js";
-import { getPickled } from "../../python/python-function.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { isFolder } from "./script-places.js";
 
@@ -47,37 +41,20 @@ export function nearbyRoots({ fn, cwd }: MapInFolder, namedFolders: readonly str
   );
 }
 
-const isRunRecord = (name: string): boolean =>
-  /^(?:provenance|failures)(?:_.*)?\.json$|_payload$/.test(name);
-
 interface ListingRules {
-  readonly fn: MapInFolder["fn"];
   readonly paths: RunPaths;
   readonly cwd: string;
-  readonly isIgnored: (path: string) => boolean;
+  /** Whether the user has excluded a path, or it is one of acme's own. */
+  readonly isExcluded: (path: string) => boolean;
   /** The search is given up after this long. */
   readonly timeLimitMs?: number | undefined;
 }
 
-/**
- * Whether a folder is the run of another step of the same joblib block. Such runs are moved and updated, and pass
- * data to each other only as arguments, so their files are not inputs.
- */
-function isOtherStep(folder: string, { fn, paths }: ListingRules): boolean {
-  const isSibling = folder !== paths.folder && dirname(folder) === dirname(paths.folder);
-  const areNumbered = [folder, paths.folder].every((one) => /^\d+$/.test(basename(one)));
-  const pickled = getPickled(fn);
-  return isSibling && areNumbered && pickled !== undefined && pickled.streams === undefined;
-}
-
-/** Returns undefined if there are too many files. Logs, notes, figures and hidden files are left out. */
+/** Returns undefined if there are too many files. Logs, most hidden files and the project's own notes are left out. */
 export function listNearby(roots: readonly string[], rules: ListingRules): Listing | undefined {
-  const { paths, cwd, isIgnored, timeLimitMs = Infinity } = rules;
+  const { paths, cwd, isExcluded, timeLimitMs = Infinity } = rules;
   const untilMs = performance.now() + timeLimitMs;
   const userFiles = new UserFiles([cwd], process.env, { folder: paths.folder, lookedMs: Infinity });
-  const ownResult = new RegExp(
-    `^${paths.name.replaceAll(/\W/g, "\\$&")}(?:\\.h5|\\.before-\\d+\\.h5|_\\d+\\..*)$`,
-  );
   const listing: Map<string, NonNullable<ReturnType<Listing["get"]>>> = new Map();
   const folders = [...roots];
   const visited = new Set<string>();
@@ -86,21 +63,17 @@ export function listNearby(roots: readonly string[], rules: ListingRules): Listi
     // Data is often linked into a project, and links may form a cycle.
     if (visited.has(`${dev} ${ino}`) || !userFiles.has(join(folder, "/"))) continue;
     visited.add(`${dev} ${ino}`);
-    const entries = orElse(() => entriesIn(folder), []);
-    const isRun = folder === paths.folder || entries.some(({ name }) => name === ".acme");
-    if (isRun && isOtherStep(folder, rules)) continue;
-    for (const entry of entries) {
+    const isOwnText = folder === cwd ? isNote : isProjectText;
+    for (const entry of orElse(() => entriesIn(folder), [])) {
       const path = join(folder, entry.name);
-      if (entry.name.startsWith(".") || (isRun && isRunRecord(entry.name)) || isIgnored(path))
-        continue;
-      if (folder === paths.folder && ownResult.test(entry.name)) continue;
-      if (!entry.isDirectory() && isIncidental(basename(path))) continue;
+      const isHidden =
+        entry.name.startsWith(".") && (entry.isDirectory() || !hiddenSettings.test(entry.name));
+      if (isHidden || isExcluded(path)) continue;
+      if (!entry.isDirectory() && (isLog(path) || isOwnText(path))) continue;
       const stats = entry.isDirectory() ? undefined : statOf(path);
-      if (entry.isDirectory() || stats?.isDirectory()) {
-        if (!/^logs?$/i.test(entry.name)) folders.push(path);
-      } else if (stats?.isFile() && userFiles.has(path)) {
+      if (entry.isDirectory() || stats?.isDirectory()) folders.push(path);
+      else if (stats?.isFile() && userFiles.has(path))
         listing.set(path, { ...stampFrom(path, stats), bornMs: stats.birthtimeMs });
-      }
       if (listing.size + folders.length > rerunLimits.snapshotFiles || performance.now() > untilMs)
         return undefined;
     }

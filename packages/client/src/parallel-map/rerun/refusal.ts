@@ -134,8 +134,7 @@ export function doubtAdvice(map: Pick<MapInFolder, "options">, gaps: Iterable<st
 }
 
 function uncheckedRefusal({ map, plan, storedRun }: RefusalFacts): Error | undefined {
-  const { update, isRepeat, acceptChanges: accepts } = map.options.resume ?? {};
-  if (plan.unchecked.length === 0 || !update || isRepeat || accepts) return undefined;
+  if (plan.unchecked.length === 0 || map.options.resume?.acceptChanges) return undefined;
   const { needs, acceptChanges, redoDoubtful } = spellChoices(map);
   return new ArgumentError(
     `${pluralize(plan.unchecked.length, "result")} in ${storedRun.paths.folder} ` +

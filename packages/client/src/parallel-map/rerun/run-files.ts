@@ -4,9 +4,10 @@
 
 import { isAbsolute } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { isSecret, softwareVersion, variableState } from "@acme/calls";
+import { softwareVersion, variableState } from "@acme/calls";
 import {
   adoptEarlierResults,
+  adoptUnrecorded,
   currentRunParts,
   type DesiredState,
   type Evidence,
@@ -30,10 +31,12 @@ import {
   statOf,
   taskIdAt,
 } from "@acme/runs";
+import { mayBeCredential } from "@acme/runtime/exemptions";
 import picomatch from "picomatch";
 import { commandSpec } from "../../command/command.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { programState } from "../options/program-state.js";
+import { acmeFileTest } from "./acme-files.js";
 import { arrayFacts } from "./array-facts.js";
 import { displayPath, type NeededFiles } from "./call-files.js";
 import { type CodeFiles, hashedFiles } from "./code-files.js";
@@ -102,6 +105,7 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   const unrecorded = [
     ...(await adoptEarlierResults(request, evidence, presentState(request.storedRun))),
     ...adoptedSettings(map.fn, results.values(), cwd),
+    ...adoptUnrecorded(request, evidence),
     ...(request.hasEndedCalls
       ? linesAfterCalls({ ...ended, isDeclared: named.declaredOutputs(), groups: named.groups })
       : []),
@@ -144,6 +148,7 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
   const { run, paths } = storedRun;
   const { cwd } = map;
   const isIgnored = ignoreMatcher(map.options.ignore ?? run.ignore, cwd);
+  const isAcmes = acmeFileTest(map, paths, code);
   const storedModules = runsStoredModules(map) ? new Map(record.watched?.sources) : undefined;
   const observedSinceMs = record.watched?.observedSinceMs ?? Infinity;
   const { program = programState() } = map;
@@ -158,6 +163,8 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
       activeUntilMs,
       cwd,
       isIgnored,
+      isAcmes,
+      pointers: settings.pointers,
     },
     get acceptances() {
       return record.acceptances;
@@ -176,7 +183,7 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
     settings: settings.entries,
     copiedGenerator: copiedGenerator(map, request.results),
     listing() {
-      const rules = { fn: map.fn, paths, cwd, isIgnored };
+      const rules = { paths, cwd, isExcluded: (path: string) => isIgnored(path) || isAcmes(path) };
       nearby ??= { listing: listNearby(nearbyRoots(map, code.folders), rules) };
       return nearby.listing;
     },
@@ -240,7 +247,7 @@ export const ignoreExpressions = (ignore: Ignore): string[] =>
 const presentState = (storedRun: StoredRun) => ({
   softwareVersion,
   variableState,
-  isSecret,
+  isSecret: mayBeCredential,
   readScriptVariables: async () =>
     (await storedCommand(storedRun).catch(() => undefined))?.script?.inherited,
 });

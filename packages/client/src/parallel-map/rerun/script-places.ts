@@ -1,9 +1,11 @@
 // The types and path helpers shared by the code that searches scripts for the files they use (see
 // `follow-scripts.ts`). A `Mention` is one reference in a script, and `candidatePaths` resolves its name to paths.
 // Scripts are not executed, so a computed prefix is assumed to be the script's folder.
+
 import { homedir } from "node:os";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { stampOf, statOf } from "@acme/runs";
+import { knownFolders } from "@acme/runtime/exemptions";
 
 /** Marks a part of a name that is known only at run time. A real path cannot contain NUL. */
 export const runtimeMarker = "\0";
@@ -67,17 +69,14 @@ export function moduleFiles(name: string, folders: readonly string[]): string[] 
   return [];
 }
 
-const packagePathPattern =
-  /\/(?:node_modules|(?:site|dist)-packages|renv|profile\.d)\/|\/bin\/(?:de)?activate$/;
-const systemPathPattern = /^\/(?:etc|usr|opt|s?bin|lib(?:64)?|dev|proc|sys)\//;
-
 /**
  * Whether a file belongs to the system or an environment, as `~/.bashrc` and `venv/bin/activate` do.
  *
  * @param cwd - the project folder, which may itself be inside a system folder
  */
 export function isInstalled(path: string, cwd: string): boolean {
-  if (packagePathPattern.test(path)) return true;
+  const { packages, system } = knownFolders.scriptMentions;
+  if (packages.test(path)) return true;
   if (dirname(path) === homedir() && basename(path).startsWith(".")) return true;
-  return systemPathPattern.test(path) && !path.startsWith(`${cwd}/`);
+  return system.test(path) && !path.startsWith(`${cwd}/`);
 }

@@ -4,14 +4,12 @@
 // - Every word that names an exported variable counts, unless the script sets it or it belongs to the login.
 // - A variable that the code visibly reads also counts while it is unset.
 // - An exported shell function counts if a word names it, and so does all that its body names.
+
 import { basename } from "node:path";
-import { isUsersVariable, variableState } from "@acme/calls";
+import { isUsersVariable } from "@acme/calls";
+import { possibleLoginVariables } from "@acme/runtime/exemptions";
 import { parseShell, unconditionalCommands } from "../../command/shell-syntax.js";
 import type { ScriptText } from "./mentioned-files.js";
-
-/** Logins, terminals and npm set these, but they are also likely names for a parameter. They count if visibly read. */
-const possibleLoginVariables =
-  /^(?:ENV|LANG|HOST|COLUMNS|LINES|WINDOW|COLOR|NODE|EDITOR|PAGER|MAIL)$/;
 
 /**
  * The parts of a script in which a word is visibly read as a variable. A parser would miss those in strings, as in
@@ -102,9 +100,9 @@ export function scriptVariables(
   const parts = texts.flatMap(({ text }) => readPatterns.flatMap((read) => text.match(read) ?? []));
   const readNames = new Set(parts.flatMap(identifiersIn));
   const counts = (name: string) =>
-    readNames.has(name) || (variableState(name) !== "" && !possibleLoginVariables.test(name));
+    readNames.has(name) || (Object.hasOwn(process.env, name) && !possibleLoginVariables.test(name));
   const names = [...unassignedNames(texts)].filter(
     (name) => !ownNames.includes(name) && counts(name),
   );
-  return [...names.filter(isUsersVariable), ...functions].sort();
+  return [...names.filter((name) => isUsersVariable(name)), ...functions].sort();
 }

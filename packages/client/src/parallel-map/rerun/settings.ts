@@ -1,10 +1,12 @@
 // Some dependencies are the same for all calls of a map, and known before any call runs. `mapSettings` collects
 // them, so that a rerun notices a change. They include the variables and shell functions that a command's text
 // names, the interpreter of a function, and search paths such as `PYTHONPATH`.
+
+import { hash } from "node:crypto";
 import { readFileSync, realpathSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { type CommandSpec, softwareVersion, templateText, variableState } from "@acme/calls";
-import { rerunLimits, stampOf, type ValueDependency } from "@acme/runs";
+import { type Pointers, rerunLimits, stampOf, type ValueDependency } from "@acme/runs";
 import { orElse } from "@acme/runtime/values";
 import { commandSpec } from "../../command/command.js";
 import { getPickled, getPythonInfo } from "../../python/python-function.js";
@@ -14,6 +16,7 @@ import { hasStreams } from "./copied-generators.js";
 import { detectLanguage, readScriptText } from "./follow-scripts.js";
 import type { ScriptText } from "./mentioned-files.js";
 import { moduleConfigs } from "./module-configs.js";
+import { pointerVariables } from "./pointer-variables.js";
 import { withoutComments } from "./script-languages.js";
 import { scriptVariables } from "./script-variables.js";
 
@@ -23,6 +26,7 @@ export interface MapSettings {
   readonly searchPath: string | undefined;
   /** The states of a Python program's settings that count only for the calls which report them. */
   readonly ofSomeCalls?: Readonly<Record<string, string>> | undefined;
+  readonly pointers: Pointers;
 }
 
 const setsSearchPath =
@@ -46,6 +50,28 @@ const searchEntries = (cwd: string): ValueDependency[] =>
 
 /** @param scripts - the paths of the scripts and programs that a command is known to run */
 export function mapSettings(map: MapInFolder, scripts: readonly string[]): MapSettings {
+  const { entries, ...rest } = namedSettings(map, scripts);
+  const counted = [...searchVariables, ...entries.map(([, name]) => name)];
+  const found = pointerVariables(map.program?.variables ?? process.env, map.cwd, counted);
+  return { ...rest, entries: [...entries, ...found.entries], pointers: found.pointers };
+}
+
+/**
+ * The locale decides how programs sort, count and print. A login may set `LANG` and single categories, so only the
+ * variables that people set for a program's sake count.
+ */
+function localeEntry({ LC_ALL = "", LC_COLLATE = "" }: NodeJS.ProcessEnv): ValueDependency {
+  return [
+    "context",
+    "=locale (LC_ALL or LC_COLLATE)",
+    hash("sha256", LC_ALL || LC_COLLATE).slice(0, 16),
+  ];
+}
+
+function namedSettings(
+  map: MapInFolder,
+  scripts: readonly string[],
+): Omit<MapSettings, "pointers"> {
   const { fn, options, cwd } = map;
   const spec = commandSpec(fn);
   const ownPath = options.prologue === undefined ? process.env.PATH : undefined;
@@ -73,6 +99,7 @@ export function mapSettings(map: MapInFolder, scripts: readonly string[]): MapSe
         (name): ValueDependency => ["variable", name, variableState(name, map.program?.variables)],
       ),
       ...searchEntries(cwd),
+      localeEntry(map.program?.variables ?? process.env),
     ],
     searchPath: hasOwnPath ? undefined : ownPath,
   };

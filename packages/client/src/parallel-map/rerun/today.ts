@@ -48,15 +48,18 @@ export function lookAtToday(sources: TodaySources): Today {
   const { survey, record, settings, program, storedModules, runParts } = sources;
   const names = new Map<string, readonly string[]>();
   const values = new Map<string, string | undefined>();
+  const settingOf = (kind: string, name: string) =>
+    settings.entries.find((entry) => entry[0] === kind && entry[1] === name)?.[2];
   const readValue: Today["value"] = (kind, name) => {
     if (kind === "variable") return variableState(name, program.variables);
-    if (kind === "context") return contextStates(program).get(name);
     if (kind === "setting") return settings.ofSomeCalls && (settings.ofSomeCalls[name] ?? "");
+    if (kind === "pointer") return settingOf(kind, name) ?? "";
+    if (kind === "context") return contextStates(program).get(name) ?? settingOf(kind, name);
     if (kind === "streams") return "own";
     if (kind === "result") return runParts.get(name);
     if (kind === "module") return storedModules?.get(name) ?? survey.hashOf(name) ?? "";
     if (kind === "interpreter" || kind === "search" || kind === "config")
-      return settings.entries.find((entry) => entry[0] === kind && entry[1] === name)?.[2];
+      return settingOf(kind, name);
     if (kind === "program") return findProgram(name, settings.searchPath ?? "");
     return currentValue(kind, name);
   };

@@ -2,7 +2,7 @@
 // `recordPlan` updates it for a new plan: it adds the new versions and the changes that the user has accepted, and
 // drops what no result needs any more.
 
-import { type FileRecord, hasSameContent, isListedAtStart } from "@acme/runs";
+import { currentRules, type FileRecord, hasSameContent, isListedAtStart } from "@acme/runs";
 import type { Comparison } from "../rerun/compare-run.js";
 import { gapOfAllCalls } from "../rerun/observation.js";
 import type { RunFiles } from "../rerun/run-files.js";
@@ -51,6 +51,7 @@ export function recordPlan(map: MapOnDisk, compared: Comparison, revision: numbe
       searched:
         searchPath === undefined ? undefined : { path: searchPath, atMs: compared.lookedMs },
       gap: gapOfAllCalls(map),
+      rules: currentRules,
     });
 }
 

@@ -42,6 +42,7 @@ import type { Client } from "../../client.js";
 import { commandSpec } from "../../command/command.js";
 import { contextStates, type ProgramState, programState } from "../options/program-state.js";
 import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
+import { acmeFileTest } from "../rerun/acme-files.js";
 import { displayPath } from "../rerun/call-files.js";
 import { commandCodeFiles } from "../rerun/code-files.js";
 import { listNearby, nearbyRoots } from "../rerun/nearby-files.js";
@@ -275,7 +276,14 @@ export class SessionFiles {
     record.watched = { ...record.watched, startedMs: Date.now() };
     if (!expectsGaps && commandSpec(fn) === undefined) return;
     const timeLimitMs = expectsGaps ? undefined : rerunLimits.spareSnapshotMs;
-    const rules = { fn, paths, cwd, isIgnored: ignoreMatcher(run.ignore, cwd), timeLimitMs };
+    const isIgnored = ignoreMatcher(run.ignore, cwd);
+    const isAcmes = acmeFileTest(this.#map, paths, this.#codeFiles);
+    const rules = {
+      paths,
+      cwd,
+      isExcluded: (path: string) => isIgnored(path) || isAcmes(path),
+      timeLimitMs,
+    };
     const listing = listNearby(nearbyRoots(this.#map, this.#codeFiles.folders), rules);
     if (listing === undefined && !expectsGaps) return;
     record.revisions.set(current.revision, {

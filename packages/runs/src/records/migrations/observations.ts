@@ -1,8 +1,8 @@
 // An "observation" records what a call has used and written. In run folders of schemas 3 and 4, it listed only files.
 // `convertLines` converts those records to the current format. Whatever they lack is marked as unrecorded, and is
 // assumed to have been as this release first finds it.
+import { isIncidental } from "@acme/runtime/exemptions";
 import type { Dependency } from "../../core/dependency.js";
-import { isIncidental } from "../../core/file-names.js";
 import { type FileStamp, isAbsent, unknownFile } from "../../core/file-versions.js";
 import {
   type AttemptLine,
