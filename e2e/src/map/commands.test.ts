@@ -184,9 +184,9 @@ test("each call of client.map and client.submit has a seed of its own", async ()
 
 test("standard error and warnings of a program that succeeds are in the log of its call", async () => {
   const outputDir = temporaryFolder();
-  const odd = command("sh", ["-c", "echo did not converge >&2; sleep 60 &"], { output: "numbers" });
+  const odd = command("sh", ["-c", "echo did not converge >&2; sleep 60 &"]);
   await new ParallelMap(odd, [1]).compute({ ...here(), outputDir, gracePeriodMs: 100 });
   expect(readFileSync(join(outputDir, ".acme", "logs", "sh_0.log"), "utf8")).toMatch(
-    /^did not converge\nWARNING: sh left sleep behind.*\nWARNING: sh wrote no number/,
+    /^did not converge\nWARNING: sh left sleep behind/,
   );
 });

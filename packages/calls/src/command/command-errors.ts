@@ -147,6 +147,8 @@ export const programLimits = Object.freeze({
   gracePeriodMaxMs: 86_400_000,
   /** Interval between checks whether a process group has exited. */
   pollMs: 100,
+  /** The share of a CPU above which a process that outlives its program counts as computing. */
+  busyShare: 0.1,
   /** Delay before the first memory sample. The interval then doubles, up to `sampleMs`. */
   firstSampleMs: 25,
   sampleMs: 200,

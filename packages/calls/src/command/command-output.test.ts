@@ -25,7 +25,7 @@ it("reads numbers as R, Octave, FORTRAN, C and Java write them", () => {
     Infinity,
     NaN,
   ]);
-  expect(numbers("")).toEqual([]);
+  expect(() => numbers(" \n")).toThrow("there is no number");
   expect(() => numbers("[1] 0.5 2")).toThrow('"[1]" is not a number; in R, write with cat()');
   expect(() => numbers("1 two")).toThrow('"two" is not a number');
   expect(() => numbers("0x10")).toThrow("not a number");

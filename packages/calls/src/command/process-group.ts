@@ -8,6 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { processStat, signalGroup } from "@acme/runtime";
 import { perSlot, sharedThreadSlot } from "@acme/runtime/task";
 import { programLimits } from "./command-errors.js";
+import type { LeftoverProcesses } from "./leftover-processes.js";
 
 /**
  * The guard's shell script. It reads from a pipe, which closes no matter how we exit, and then stops the
@@ -105,12 +106,19 @@ export class GroupGuard {
   }
 }
 
+export interface StoppedProcesses {
+  readonly names: readonly string[];
+  /** What they were doing, unless they were idle. */
+  readonly work: string | undefined;
+}
+
 /** The processes of one running program. */
 export class ProcessGroup {
   readonly #pid: number;
   readonly #guard: GroupGuard;
   readonly #gracePeriodMs: number;
   #stopPromise: Promise<void> | undefined;
+  #leftovers: LeftoverProcesses | undefined;
 
   constructor(pid: number, guard: GroupGuard, gracePeriodMs: number) {
     this.#pid = pid;
@@ -134,13 +142,18 @@ export class ProcessGroup {
    * too.
    *
    * @param exit - resolves when the program exits, if it has not yet, so that this is noticed at once
-   * @returns the names of the processes that had to be stopped
+   * @returns the processes that had to be stopped, if any
    */
-  async finish(exit?: Promise<void>): Promise<string[]> {
-    const survivorNames = await this.#waitForGroupExit(() => this.#stopPromise !== undefined, exit);
-    const hasLeftovers = this.#stopPromise === undefined && survivorNames.length > 0;
+  async finish(
+    exit?: Promise<void>,
+    leftovers?: LeftoverProcesses,
+  ): Promise<StoppedProcesses | undefined> {
+    this.#leftovers = leftovers;
+    const names = await this.#waitForGroupExit(() => this.#stopPromise !== undefined, exit);
+    const hasLeftovers = this.#stopPromise === undefined && names.length > 0;
+    const stopped = hasLeftovers ? { names, work: leftovers?.findWork() } : undefined;
     await (hasLeftovers ? this.stop() : this.#stopPromise);
-    return hasLeftovers ? survivorNames : [];
+    return stopped;
   }
 
   /** Waits up to the grace period for the group to exit. Returns the names of the remaining processes. */
@@ -156,6 +169,7 @@ export class ProcessGroup {
       if (waitMs > pollMs || leftMs <= 0) {
         const names = namesInGroup(this.#pid);
         if (names.length === 0 || leftMs <= 0) return names;
+        this.#leftovers?.observe();
       }
       const pause = delay(Math.min(waitMs, pollMs, leftMs));
       await Promise.race([pause, pendingExit ?? pause]);

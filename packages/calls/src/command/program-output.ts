@@ -69,6 +69,11 @@ export class ProgramOutput {
     this.#stop?.();
   }
 
+  /** The size of the result so far. */
+  get resultBytes(): number {
+    return this.#outputBytes;
+  }
+
   get fault(): Wording | undefined {
     return this.#fault;
   }

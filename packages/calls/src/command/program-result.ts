@@ -139,6 +139,10 @@ const numberPattern = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eEdD][+-]?\d+)?$/;
 
 function readNumbers(text: string): Float64Array {
   const words = text.split(separators).filter((word) => word !== "");
+  if (words.length === 0)
+    throw new Error(
+      "there is no number; print NaN for a missing one, or read an empty list as json or lines",
+    );
   return Float64Array.from(words, (word) => {
     if (numberPattern.test(word)) return Number(word.replace(/[dD]/, "e"));
     if (/^[+-]?nan$/i.test(word) || word === "NA") return Number.NaN;

@@ -8,13 +8,15 @@ import { onAbort } from "@acme/runtime";
 import { runningTask, slotEnv } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
 import { ObservedStart } from "../observe/observed-start.js";
+import { parseRecords } from "../observe/record-file.js";
 import { startPatientTimer } from "../patient-timer.js";
 import { type ProgramContext, programContext } from "../task-context.js";
 import { prepareScript } from "./batch-script.js";
-import { CommandTimeoutError, programLimits } from "./command-errors.js";
+import { CommandOutputError, CommandTimeoutError, programLimits } from "./command-errors.js";
 import { watchDeclaredFiles } from "./declared-files.js";
+import { LeftoverProcesses, type ProgramWrites } from "./leftover-processes.js";
 import { loadSpawner } from "./posix-spawn.js";
-import { GroupGuard, ProcessGroup } from "./process-group.js";
+import { GroupGuard, ProcessGroup, type StoppedProcesses } from "./process-group.js";
 import { ProgramOutput } from "./program-output.js";
 import {
   assertFolderExists,
@@ -98,19 +100,21 @@ async function runToEnd(
         logs: logs(),
       }));
     output.onUnusable(() => void group.stop());
-    const rules = { timeLimitMs: spec.timeLimitMs, script, graceMs, signal };
+    const writes = {
+      resultBytes: () => output.resultBytes,
+      paths: () => writtenPaths(observation),
+      logs,
+    };
+    const rules = { timeLimitMs: spec.timeLimitMs, script, graceMs, signal, writes };
     const meter = new UsageMeter(program.pid, program.hasNoUsage).start();
     const { reachedMs, stopped, usage, ...end } = await superviseProgram(program, group, rules);
     context.usage = combineUsage(meter.stop(usage), context.usage);
     signal.throwIfAborted();
     if (reachedMs !== undefined)
       throw new CommandTimeoutError(call, reachedMs, output.errorTail, script && "--time");
-    if (stopped.length > 0) warn(context, leftoverProcessesText(call, stopped, graceMs));
-    const value = readResult(call, end, output);
-    if (spec.output === "numbers" && (value as Float64Array).length === 0) {
-      warn(context, `${call.program} wrote no number to its standard output: the result is empty`);
-    }
-    return value;
+    if (stopped !== undefined && spec.exitCodes.includes(end.exitCode as number))
+      reportLeftovers(call, context, stopped, graceMs);
+    return readResult(call, end, output);
   } finally {
     guard.release();
     output.close();
@@ -137,16 +141,28 @@ function warn(context: ProgramContext, text: string): void {
   else process.emitWarning(text, "AcmeWarning");
 }
 
-function leftoverProcessesText(
-  { program }: ProgramCall,
-  names: readonly string[],
+function writtenPaths(observation: ObservedStart | undefined): string[] | undefined {
+  const { text, unavailable } = observation?.peek() ?? {};
+  if (text === undefined || unavailable !== undefined) return undefined;
+  return [...parseRecords(text)].flatMap(({ kind, path }) => ("WAM".includes(kind) ? path : []));
+}
+
+/** @throws CommandOutputError if they were at work, except for a batch script: SLURM counts its job as done too */
+function reportLeftovers(
+  call: ProgramCall,
+  context: ProgramContext,
+  { names, work }: StoppedProcesses,
   graceMs: number,
-) {
-  return (
-    `${program} left ${[...new Set(names)].sort().join(", ")} behind, still running after ` +
-    `${graceMs / 1_000} s and then killed. If that wrote results, they may be incomplete: let the ` +
-    "script wait for it, or give a longer gracePeriodMs (--grace-period)"
-  );
+): void {
+  const text =
+    `left ${[...new Set(names)].sort().join(", ")} behind, still ${work ?? "running"} after ` +
+    `${graceMs / 1_000} s and then killed`;
+  const advice =
+    "end the script with wait, or with kill $! if that process is only a helper; or give a longer " +
+    "gracePeriodMs (--grace-period)";
+  if (work !== undefined && !call.spec.script)
+    throw new CommandOutputError(call, `${text}: ${advice}`);
+  warn(context, `${call.program} ${text}. If it was to write results, they are missing: ${advice}`);
 }
 
 /** Returns the command line and environment to start. An MPI program is wrapped in its launcher. */
@@ -216,21 +232,25 @@ interface SupervisionOptions {
   readonly script: ScriptCall | undefined;
   readonly graceMs: number;
   readonly signal: AbortSignal;
+  readonly writes: ProgramWrites;
 }
 
 /**
  * Waits for a program and its whole process group to exit. Stops them if the call is cancelled or times
  * out.
  *
- * @returns how the program ended, the time limit if it was reached, and the names of the child processes that
+ * @returns how the program ended, the time limit if it was reached, and the child processes that
  *   outlived it and were stopped
  */
 async function superviseProgram(
   program: RunningProgram,
   group: ProcessGroup,
-  { timeLimitMs, script, graceMs, signal }: SupervisionOptions,
+  { timeLimitMs, script, graceMs, signal, writes }: SupervisionOptions,
 ): Promise<
-  ProgramEnd & { readonly reachedMs: number | undefined; readonly stopped: readonly string[] }
+  ProgramEnd & {
+    readonly reachedMs: number | undefined;
+    readonly stopped: StoppedProcesses | undefined;
+  }
 > {
   const task = runningTask();
   const stop = () => void group.stop();
@@ -248,7 +268,7 @@ async function superviseProgram(
     timeLimitMs === null ? undefined : startPatientTimer(timeLimitMs, () => onTimeout(timeLimitMs));
   const end = await program.ended;
   cancelLimit?.();
-  const stopped = await group.finish();
+  const stopped = await group.finish(undefined, new LeftoverProcesses(program.pid, writes));
   // A daemon has its own process group, and may keep the streams open forever.
   const cancelClose = startPatientTimer(programLimits.daemonMs, () => program.closeStreams());
   await program.closed;

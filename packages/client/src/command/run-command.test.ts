@@ -236,6 +236,28 @@ it("kills leftover child processes after the grace period", async () => {
   await expectGone(pid);
 });
 
+it.each([
+  ['sleep 60 > "$1/out.csv" &', /still writing .*out\.csv/],
+  ['while :; do echo 1 >> "$1/out.csv"; sleep 0.05; done &', /still writing/],
+  ["while :; do echo 1; sleep 0.05; done &", /still printing the result/],
+  ["while :; do :; done &", /still computing/],
+])("fails a call whose leftover process is at work: %s", async (text, message) => {
+  const error = await failure(script(text, { gracePeriodMs: 1_000 })(temporaryFolder()));
+  expect(error).toMatchObject({ code: "COMMAND_OUTPUT", message: expect.stringMatching(message) });
+});
+
+it("a leftover process that only writes a log does not fail its call", async () => {
+  const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => warnings.mockRestore());
+  const text = 'while :; do echo 1; sleep 0.1; done > "$1/gpu.log" & echo out';
+  expect(await script(text, { gracePeriodMs: 500 })(temporaryFolder())).toBe("out");
+});
+
+it("fails a call that prints no number", async () => {
+  const error = await failure(command("true", [], { output: "numbers" })());
+  expect(error.message).toContain("there is no number");
+});
+
 it("the guard kills a program even if it never received the pid", async () => {
   const guard = spawn("/bin/sh", ["-c", guardProgram], { stdio: ["pipe", "ignore", "ignore"] });
   guard.stdin.write("7 5\n");
