@@ -18,8 +18,8 @@ export interface CallsReport {
   readonly failures: readonly CallFailure[];
   /** The output of the calls, if the user asked to see it. */
   readonly logs: readonly { readonly at: number; readonly text: string }[];
-  /** The first warning about a program. */
-  readonly warning?: { readonly at: number; readonly text: string } | undefined;
+  /** The distinct warnings about the calls, each with the first call that had it. */
+  readonly warnings?: { readonly at: number; readonly text: string }[] | undefined;
   /** The calls that showed Python warnings, with the categories of those. Omitted if there are none. */
   readonly warned?: { readonly at: number; readonly categories: readonly string[] }[];
 }

@@ -43,8 +43,8 @@ interface CallInfo {
 export class CurrentCall implements ProgramContext {
   readonly taskId: number;
   readonly attempt: number;
-  /** The call's first warning. The log has all of them. */
-  warning: string | undefined;
+  /** Undefined for most calls. */
+  warnings: Set<string> | undefined;
   setUpMs = 0;
   pythonMs = 0;
   warned: ProgramContext["warned"];
@@ -120,7 +120,8 @@ export class CurrentCall implements ProgramContext {
 
   warn(text: string): void {
     this.write(`WARNING: ${text}\n`);
-    this.warning ??= text;
+    this.warnings ??= new Set();
+    this.warnings.add(text);
   }
 
   stopsWith(programEnded: Promise<unknown>): void {

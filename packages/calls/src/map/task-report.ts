@@ -55,9 +55,12 @@ export class TaskReport {
 
   addCall(call: CurrentCall, value: unknown, durationMs: number, usage: Measured): void {
     const { content, length: at } = this;
-    const { shownLog, warning, warned } = call;
+    const { shownLog, warnings, warned } = call;
     if (shownLog !== "") content.logs.push({ at, text: shownLog });
-    if (warning !== undefined) content.warning ??= { at, text: warning };
+    for (const text of warnings ?? []) {
+      content.warnings ??= [];
+      if (!content.warnings.some((one) => one.text === text)) content.warnings.push({ at, text });
+    }
     if (warned !== undefined) {
       content.warned ??= [];
       content.warned.push({ at, categories: warned });

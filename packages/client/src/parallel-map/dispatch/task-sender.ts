@@ -257,10 +257,13 @@ export class TaskSender implements CallSender {
     this.#listener.onEvent({ type: "task-held-up", taskId, ends, kept });
   }
 
-  #warnOnce(indexes: readonly number[], { warning }: CallsReport): void {
-    if (warning === undefined || this.#warnings.has(warning.text)) return;
-    if (this.#warnings.add(warning.text).size > dispatchLimits.programWarnings) return;
-    this.#listener.onWarning(warning.text, indexes[warning.at] as number);
+  #warnOnce(indexes: readonly number[], { warnings = [] }: CallsReport): void {
+    for (const { at, text } of warnings) {
+      if (this.#warnings.has(text) || this.#warnings.size >= dispatchLimits.programWarnings)
+        continue;
+      this.#warnings.add(text);
+      this.#listener.onWarning(text, indexes[at] as number);
+    }
   }
 
   async #reportNoResult(
