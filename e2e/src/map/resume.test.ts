@@ -1,5 +1,5 @@
 // Resuming runs on a real cluster, by repeating the map or from the folder alone.
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { each, ParallelMap, range } from "@acme/client";
 import { expect, test } from "vitest";
@@ -46,18 +46,19 @@ test("inputs from a generator are compared as they are read", async () => {
   const folder = temporaryFolder();
   const outputDir = join(folder, "out");
   function* gains(by: number) {
-    for (const i of range(3)) yield i * by;
+    for (const i of range(3)) yield [...range(2_000), i * by];
   }
-  const logs = [join(folder, "first.log"), join(folder, "second.log")];
-  const compute = (by: number, logfile?: string) =>
-    new ParallelMap((x: number) => x, each(gains(by))).compute({ ...here(), outputDir, logfile });
-  for (const logfile of logs) await compute(1, logfile);
+  const compute = (by: number) =>
+    new ParallelMap((x: number[]) => x.length, each(gains(by))).compute({ ...here(), outputDir });
+  await compute(1);
+  // A session that is killed does not write this file.
+  rmSync(join(outputDir, ".acme", "arguments.msgpack"));
   await expect(compute(1_000)).rejects.toMatchObject({ code: "INPUTS_CHANGED", index: 1 });
-  const [first = "", second = ""] = logs.map((path) => readFileSync(path, "utf8"));
-  expect(first).not.toContain("WARNING");
-  expect(
-    second.match(/WARNING +using 3 results of an earlier run again; .* another outputDir/g),
-  ).toHaveLength(1);
+  const paths = await compute(1);
+  // Earlier releases did not write this one, so the first resume adopts the inputs.
+  rmSync(join(outputDir, ".acme", "argument-keys.ndjson"));
+  expect(await compute(1)).toEqual(paths);
+  await expect(compute(1_000)).rejects.toMatchObject({ code: "INPUTS_CHANGED", index: 1 });
 });
 
 test("refuses a second program that uses the same run folder", async () => {

@@ -2,7 +2,7 @@
 import { execFile, execSync } from "node:child_process";
 import fs from "node:fs";
 import { promisify } from "node:util";
-import { Client, command, LocalCluster, ParallelMap } from "@acme/acme";
+import { Client, command, describeRun, LocalCluster, ParallelMap } from "@acme/acme";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { TestFolder } from "../cluster-processes/processes.js";
 import { firstInCi, itInSoak } from "../soak-mode.js";
@@ -82,4 +82,25 @@ it("a JavaScript function that overwrites another call's file", async () => {
     return fs.promises.readFile(`${folder}/tmp.txt`, "utf8");
   });
   expect(errors).toEqual(overwritten);
+});
+
+it("a finished call fails too if another turns out to have been writing its file", async () => {
+  const folder = root.file("late");
+  fs.mkdirSync(folder);
+  // Call 0 has opened the file, and writes into it only after call 1 has written its own content.
+  const script = `cd $2; after() { until [ -e $1 ]; do sleep 0.02; done; }
+    if [ -e alone ]; then echo $1
+    elif [ $1 = 0 ]; then { touch open0; after wrote1; echo 0; } > tmp.txt; touch wrote0; after read1; cat tmp.txt
+    else after open0; echo 111111 > tmp.txt; touch wrote1; after wrote0; cat tmp.txt; touch read1; fi`;
+  fs.writeFileSync(root.file("late.sh"), script);
+  const map = new ParallelMap(command("sh", [root.file("late.sh"), "{0}", "{1}"]), [0, 1], folder);
+  const options = { client, outputDir: `${folder}-out` };
+  await expect(map.compute(options)).rejects.toMatchObject({
+    failedIndexes: [0, 1],
+    partial: [null, null],
+  });
+  expect(await describeRun(options.outputDir)).toMatchObject({ done: 0, failed: 2 });
+  fs.writeFileSync(`${folder}/alone`, "");
+  await map.compute(options);
+  expect(await describeRun(options.outputDir)).toMatchObject({ done: 2, failed: 0 });
 });

@@ -105,17 +105,17 @@ export class StaleOutputError extends AcmeError {
 /** Thrown by a call that has read back a file of its own after another call overwrote it. */
 export class FileOverwrittenError extends AcmeError {
   readonly code = "FILE_OVERWRITTEN";
-  /** Relative to the working directory if it is below it. */
-  readonly path: string;
+  /** Relative to the working directory if it is below it. Undefined for a call that had already finished. */
+  readonly path: string | undefined;
 
   /** @param isCertain - false if only other calls have found the file overwritten */
-  constructor(path: string, isCertain = true) {
+  constructor(path: string | undefined, isCertain = true) {
     const cause = isCertain
       ? "another call had overwritten it in between"
       : "other calls write it at the same time";
     super(
       (spell) =>
-        `the call wrote ${path} and read it back, but ${cause}: give each call a file or folder of its ` +
+        `the call wrote ${path ?? "a file"} and read it back, but ${cause}: give each call a file or folder of its ` +
         "own, named after its input. If calls share this file on purpose, name it in " +
         spell("ignore", "--ignore"),
     );

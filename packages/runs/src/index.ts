@@ -50,7 +50,7 @@ export {
   otherTaskId,
   taskIdAt,
 } from "./core/match-calls.js";
-export { damageReason, Observations } from "./core/observations.js";
+export { Observations } from "./core/observations.js";
 export { type ObservedLine, type Output, wholeRun } from "./core/observed-lines.js";
 export { countsUnder, plan } from "./core/plan.js";
 export { countCalls, firstOf, numberedCalls, planText, reasonTexts } from "./core/plan-text.js";

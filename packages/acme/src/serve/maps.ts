@@ -126,6 +126,8 @@ async function compute(
   try {
     for await (const call of run) {
       if (call.status === "done") finished?.push(call.index);
+      // A call can fail after its success, if another call has damaged its result.
+      if (call.status === "failed") paths[call.index] = null;
       if ("path" in call) paths[call.index] = call.path as string;
       if (!("value" in call)) continue;
       const data = { parts: [call.value as Uint8Array] };

@@ -74,6 +74,8 @@ export interface FailedEntry extends CallMetadata {
   readonly error: string;
   /** The errors that led to it, one per line. */
   readonly cause?: string | undefined;
+  /** Set if the call had succeeded, and its result turned out to be damaged. */
+  readonly revokes?: true;
 }
 
 /** Records that a call was killed and is retried in a larger job. */

@@ -48,6 +48,8 @@ export interface RunPaths {
   readonly written: string;
   /** The recorded arguments of the calls, if the inputs can be read only once. */
   readonly taken: string;
+  /** The hashes of those arguments, by which a resume compares them. */
+  readonly takenKeys: string;
   /** The calls of a growing map. */
   readonly submitted: string;
   /** A shortened record of the arguments, if the inputs are large. */
@@ -107,6 +109,7 @@ export function runPaths(folder: string, location: RunPathOptions): RunPaths {
     written:
       revision === 0 || kind === "packed" ? payload : stagingFolder({ payload, name }, revision),
     taken: join(records, "arguments.msgpack"),
+    takenKeys: join(records, "argument-keys.ndjson"),
     submitted: join(records, "submitted.ndjson"),
     inputColumns: join(records, "input-columns.msgpack"),
     attributes: join(records, "attributes.msgpack"),

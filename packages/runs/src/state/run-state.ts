@@ -203,7 +203,10 @@ export class RunState {
     return ids.map((id, k): CallState => {
       const { result: newest, broken } = lookups[k] as ResultLookup;
       const { done: entry, failed } = entries[k] as CallEntries;
-      const isValid = newest !== undefined && countsUnder(this.#accepted, id, newest.revision);
+      const isValid =
+        newest !== undefined &&
+        !failed?.revokes &&
+        countsUnder(this.#accepted, id, newest.revision);
       const [result, failure] = isValid ? [newest, undefined] : [undefined, failed];
       return { id, at: positions[k], newest, result, failure, entry, broken };
     });

@@ -50,6 +50,7 @@ import { TaskSender } from "./task-sender.js";
 export class CallDispatcher {
   /** Whether a call has been sent or a stored result delivered. If so, the run folder must be kept. */
   hasStarted = false;
+  #checkedInputs: Promise<void> | undefined;
   /** The id shared by the keys of this map's tasks. Set when dispatching starts. */
   mapId: string | undefined;
   /** What the dashboard shows of the tasks. Set when dispatching to acme's scheduler starts. */
@@ -148,7 +149,8 @@ export class CallDispatcher {
             if (out.remaining !== null) sender.reportRemaining?.(out.remaining);
             for (const retry of out.retries) this.recorder.recordRetry(retry);
             if (out.outcomes.length > 0) this.#deliver(out.outcomes);
-            if (out.pull > 0) source.read(out.pull, this.#onInputs).catch(reject);
+            if (out.pull > 0)
+              source.read(out.pull, (chunk) => this.#checkInputs(chunk, reject)).catch(reject);
             if (out.end === null) return;
             const cause = this.#fullDisk?.error ?? this.#stopError;
             // The last call may be the one that repeats another.
@@ -281,19 +283,43 @@ export class CallDispatcher {
     this.#stop(new RepeatedDrawsError(repeat.generator, calls, isPython));
   }
 
-  readonly #onInputs = (chunk: InputChunk): void => {
+  /** Passes inputs on, in their order, once they have been compared with the stored results. */
+  #checkInputs(chunk: InputChunk, onError: (error: unknown) => void): void {
+    const check = this.#folder?.checkArguments(chunk);
+    if (check === undefined) this.#onInputs(chunk);
+    else {
+      this.#checkedInputs = Promise.all([this.#checkedInputs, check]).then(() =>
+        this.#onInputs(chunk),
+      );
+      this.#checkedInputs.catch(onError);
+    }
+  }
+
+  #onInputs(chunk: InputChunk): void {
     for (const [at, index] of chunk.positions.entries()) {
       if (!this.#folder?.skipped.has(index))
         this.recorder.callArgs.set(index, chunk.calls[at] as CallArgs);
     }
     for (const event of arrivalEvents(chunk, this.#folder)) this.#loop?.post(event);
-  };
+  }
 
   /** Reports that the user has consumed an outcome, which makes room for another call. */
   onConsumed(): void {
     const lastEvent = this.#loop?.last;
     if (lastEvent?.type === "taken") lastEvent.count += 1;
     else this.#loop?.post({ type: "taken", count: 1 });
+  }
+
+  /** Fails calls whose results turn out to come from a file that another call was writing. */
+  revoke(positions: readonly number[]): void {
+    const failures = positions.map((index) => this.recorder.revoke(index));
+    // The futures of a growing map have their values already.
+    if (this.#definition.inputs.growing) {
+      const calls = this.recorder.nameCalls(positions);
+      this.#printer.warnOfResults(
+        `${calls} read back a file that other calls wrote, and may be wrong`,
+      );
+    } else this.#onResults(failures);
   }
 
   #deliver(outcomes: readonly Outcome[]): void {

@@ -1,5 +1,5 @@
 // Records the outcomes and retries of calls in the report and the run folder, and sums up their usage.
-import type { PythonResult } from "@acme/calls";
+import { FileOverwrittenError, type PythonResult } from "@acme/calls";
 import { otherTaskId, parseCategories, taskIdAt, type WrittenResult } from "@acme/runs";
 import type { Outcome, Retry } from "../core/state.js";
 import type { MapFailure } from "../errors/map-errors.js";
@@ -78,6 +78,17 @@ export class OutcomeRecorder {
   /** @returns the outcome as the map's iterator yields it */
   record(outcome: Outcome): object {
     return outcome.status === "done" ? this.#recordSuccess(outcome) : this.#recordFailure(outcome);
+  }
+
+  /** Turns a success into a failure. @returns the outcome as the map's iterator yields it */
+  revoke(index: number): object {
+    const { inputs } = this.#definition;
+    this.#report.done -= 1;
+    if (this.#folder?.opened.kept.has(index)) this.#report.resumed -= 1;
+    if (!inputs.isLazy) this.callArgs.set(index, inputs.row(index));
+    const error = new FileOverwrittenError(undefined, false);
+    const payload = { error, worker: "", host: "", jobId: "", logTail: "" } satisfies FailedCall;
+    return this.#recordFailure({ index, status: "failed", attempts: 1, payload });
   }
 
   recordRetry({ index, attempt, larger }: Retry): void {

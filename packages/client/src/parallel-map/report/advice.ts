@@ -7,7 +7,7 @@ import type { AcmeError } from "@acme/protocol";
 import { type LinkReason, nameText, type RunPaths } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
 import { commandText, typedFolder } from "@acme/runtime";
-import { type Frontend, isInShell, pluralize, shellQuote, spellingFor } from "@acme/runtime/text";
+import { type Frontend, isInShell, pluralize, shellQuote } from "@acme/runtime/text";
 import type { MapFailure } from "../errors/map-errors.js";
 
 /**
@@ -161,16 +161,6 @@ export function storedFunctionText(fn: (...args: never[]) => unknown, frontend?:
       ? `--update, or to keep all results --function FILE#${name} --accept-new-code`
       : `ParallelMap.resume(folder, { fn, resume: { acceptNewCode: true } })`;
   return `${stored}; for an edited one: ${change}`;
-}
-
-/** Warns that results are reused although their inputs could not be fully compared. */
-export function uncheckedInputsWarning(resultCount: number, frontend?: Frontend): string {
-  const optionName = spellingFor(frontend)("outputDir");
-  return (
-    `using ${pluralize(resultCount, "result")} of an earlier run again; inputs that are read only once ` +
-    "are compared as far as they were recorded, and their files not at all: " +
-    `if those have changed, give another ${optionName}`
-  );
 }
 
 /** Makes a path relative if it lies within the directory where the user typed the command. */

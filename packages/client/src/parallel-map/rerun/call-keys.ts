@@ -13,6 +13,24 @@ const keyChars = 44;
 const hashIfLong = (text: string): string =>
   text.length < keyChars ? text : createHash("sha256").update(text).digest("base64");
 
+/** Returns the key of a call whose inputs are lazy, from its own arguments. */
+export async function lazyCallKey(args: readonly unknown[], { snapshot }: Inputs): Promise<string> {
+  const valueKey: KeyFunction = async (value) =>
+    plainKey(value) ?? codeHash((await encodeValue(value, { refOf, snapshot })).frames);
+  const hash = createHash("sha256");
+  for (const value of args)
+    hash.update(`${await (isPlainObject(value) ? fieldsKey(value, valueKey) : valueKey(value))},`);
+  return hash.digest("base64").slice(0, keyChars / 2);
+}
+
+/** Returns the key of a number or a short text, which need not be encoded. */
+function plainKey(value: unknown, identifying = (text: string) => text): string | undefined {
+  if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(value);
+  if (isWholeFloat(value)) return formatFloat(value);
+  const isShort = typeof value === "string" && value.length < keyChars;
+  return isShort ? JSON.stringify(identifying(value)) : undefined;
+}
+
 /**
  * @param usedPart - reduces an argument, given with its position, to what is to count
  * @throws FunctionShipError for arguments that cannot leave the process
@@ -28,10 +46,8 @@ export async function callKeys(
   const identifying = (text: string) =>
     inputs.layout.isLabelled ? text.replace(/^(#\w+)\/.*/, "$1") : text;
   const valueKey = async (value: unknown): Promise<string> => {
-    if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(value);
-    if (isWholeFloat(value)) return formatFloat(value);
-    if (typeof value === "string" && value.length < keyChars)
-      return JSON.stringify(identifying(value));
+    const plain = plainKey(value, identifying);
+    if (plain !== undefined) return plain;
     const key =
       keyCache.get(value) ?? codeHash((await encodeValue(value, { refOf, snapshot })).frames);
     keyCache.set(value, key);

@@ -27,11 +27,7 @@ import {
   storageRules,
   writesFiles,
 } from "../options/compute-options.js";
-import {
-  adaptErrorToFrontend,
-  storedFunctionText,
-  uncheckedInputsWarning,
-} from "../report/advice.js";
+import { adaptErrorToFrontend, storedFunctionText } from "../report/advice.js";
 import { rejectTooManyCalls } from "../report/file-count.js";
 import { checkLogfile, LogFile, logPath } from "../report/log-file.js";
 import { RunPrinter } from "../report/run-printer.js";
@@ -220,21 +216,17 @@ export class MapComputation {
 
   /** Reports the container's path, sets up the log, and prints the plan and its warnings. */
   #announceStart(logfile: MapDefinition["options"]["logfile"]): void {
-    const { fn, inputs, options, onContainer } = this.definition;
+    const { fn, onContainer } = this.definition;
     onContainer?.(this.session?.container.path);
     const { folder, name = fileNameOf(fn) } = this.session?.paths ?? {};
     const log = logPath({ logfile, folder, name });
     if (log !== undefined) this.printer.log = new LogFile(log);
-    const keptCount = this.session?.keptCount ?? 0;
     showWarnings(this.ending);
     const codeWarnings = this.session?.codeWarnings ?? checkAmbiguities(this.definition);
     for (const text of codeWarnings) this.printer.warnOfResults(text);
     const { shown = [], details = [] } = this.session?.planLines ?? {};
     for (const line of shown) this.printer.print(line);
     for (const line of details) this.printer.printDetail(line);
-    if (inputs.isLazy && !inputs.growing && keptCount > 0) {
-      this.printer.print(uncheckedInputsWarning(keptCount, options.advice), "WARNING");
-    }
   }
 
   /** Finishes without a cluster, when all results already exist or there are no calls. */
@@ -328,6 +320,7 @@ export class MapComputation {
     const count = total + (this.session?.skipped.size ?? 0);
     await this.session?.close(end === "complete" ? outcome : "cancelled", count, {
       continues,
+      revoke: (positions) => this.#dispatcher?.revoke(positions),
     });
   }
 

@@ -30,13 +30,15 @@ interface ClosingSession {
   recordResult(index: number, written: WrittenResult): void;
 }
 
-interface Closing {
+export interface Closing {
   readonly outcome: SessionOutcome;
   /** The number of calls, or Infinity if lazy inputs were not read to the end. */
   readonly count: number;
   /** Whether cancelled calls may still finish. */
   readonly continues: boolean;
   readonly git: SessionSetup["git"];
+  /** Fails the calls at these positions, which had succeeded. */
+  readonly revoke: ((positions: readonly number[]) => void) | undefined;
 }
 
 export async function closeSession(
@@ -44,7 +46,8 @@ export async function closeSession(
   writers: SessionWriters,
   closing: Closing,
 ): Promise<void> {
-  const { outcome, continues } = closing;
+  const { continues } = closing;
+  let { outcome } = closing;
   const { kind = "files" } = session.opened.storedRun.rules;
   let isComplete = false;
   await writers.watch.lookNow();
@@ -58,7 +61,9 @@ export async function closeSession(
           session.recordResult(i, late),
         );
       }
-      await reviewFiles(session, writers, { waits: outcome !== "cancelled" });
+      const damaged = await reviewFiles(session, writers, { waits: outcome !== "cancelled" });
+      if (damaged.length > 0) closing.revoke?.(damaged);
+      if (damaged.length > 0 && outcome === "done") outcome = "failed";
       // Do not build the single file for a cancelled run: it would be incomplete, and the per-call files
       // have the results.
       const skipsContainer = outcome === "cancelled" && kind === "single";
@@ -74,12 +79,14 @@ export async function closeSession(
 /**
  * Records warnings about files that changed during the calls, and deletes an old container that is no
  * longer needed.
+ *
+ * @returns the positions of the results that another call has damaged
  */
 async function reviewFiles(
   session: ClosingSession,
   writers: SessionWriters,
   options: { readonly waits: boolean },
-): Promise<void> {
+): Promise<readonly number[]> {
   const { storedRun, kept } = session.opened;
   const provenance = {
     revision: storedRun.run.revision ?? 0,
@@ -87,7 +94,7 @@ async function reviewFiles(
     endedMs: 0,
   };
   const results = new Map([...session.done.keys()].map((at) => [at, kept.get(at) ?? provenance]));
-  const warnings = await session.files.end(results, options);
+  const { warnings, damaged = [] } = (await session.files.end(results, options)) ?? {};
   if (warnings === undefined) await session.files.save();
   else writers.runFile.replaceWarnings("files", warnings);
   const loss = await dropKeptContainer(
@@ -96,6 +103,7 @@ async function reviewFiles(
     session.done,
   );
   if (loss !== undefined) writers.runFile.warn(loss);
+  return damaged;
 }
 
 /** @returns whether the container has the results of all calls, so that their files are not needed */

@@ -28,12 +28,13 @@ import {
 import type { Client } from "../../client.js";
 import type { JobSize } from "../core/state.js";
 import type { MapFailure } from "../errors/map-errors.js";
+import type { InputChunk } from "../inputs/call-source.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { CallUsages } from "../report/call-usages.js";
 import { type PlanReport, planReport } from "../rerun/plan-report.js";
 import { checkRestorable } from "../rerun/restore-run.js";
 import { acceptRun } from "./accept-run.js";
-import { closeSession } from "./close-session.js";
+import { type Closing, closeSession } from "./close-session.js";
 import { checkFolderAccess } from "./folder-views.js";
 import { settledCalls, skippedCalls } from "./left-out-calls.js";
 import { discardRun, type OwnedRun, openRun } from "./open-run.js";
@@ -303,9 +304,11 @@ export class RunSession {
     done.set(index, this.container.add(index, written, details.ms));
   }
 
-  /** Records a call that has failed and will not be retried. */
+  /** Records a call that has failed and will not be retried. A result that it has is revoked. */
   recordFailure(failure: MapFailure): void {
-    this.#writers.journal.add(failedEntry(failure, this.origin.codeHash));
+    const entry = failedEntry(failure, this.origin.codeHash);
+    const revokes = this.done.delete(failure.index);
+    this.#writers.journal.add(revokes ? { ...entry, revokes } : entry);
     this.#writers.errors.writeFailure(failure);
     this.#writers.failures.add(failure);
     // The call may have failed because the folder is gone, in which case the run should stop.
@@ -332,11 +335,12 @@ export class RunSession {
     return { attempts: entry.attempt, size: entry.size };
   }
 
-  /**
-   * Records the arguments of a call, if the inputs are lazy.
-   *
-   * @throws InputsChangedError if the call has a result that was computed from other arguments
-   */
+  /** Compares lazy inputs with the results. Returns undefined for other inputs. @throws InputsChangedError */
+  checkArguments(chunk: InputChunk): Promise<void> | undefined {
+    return this.#writers.arguments.check(chunk, (index) => this.opened.kept.has(index));
+  }
+
+  /** Records the arguments of a call, if the inputs are lazy. */
   recordArguments(index: number, args: () => readonly unknown[]): void {
     this.#writers.arguments.record(index, args, this.done.has(index));
   }
@@ -351,14 +355,14 @@ export class RunSession {
    * session ended.
    *
    * @param count - the number of calls, or Infinity if lazy inputs were not read to the end
-   * @param options - `continues` is true if cancelled calls may still finish
    */
   async close(
     outcome: SessionOutcome,
     count: number,
-    { continues = false }: { readonly continues?: boolean } = {},
+    { continues = false, revoke }: Partial<Pick<Closing, "continues" | "revoke">> = {},
   ): Promise<void> {
-    await closeSession(this, this.#writers, { outcome, count, continues, git: this.#setup.git });
+    const closing = { outcome, count, continues, revoke, git: this.#setup.git };
+    await closeSession(this, this.#writers, closing);
   }
 
   /** Stores the run and releases it, so that a coordinator can run its calls. */

@@ -13,7 +13,6 @@ import {
   type WatchRules,
 } from "@acme/calls";
 import {
-  damageReason,
   FileRecord,
   type FileStamp,
   firstOf,
@@ -297,12 +296,12 @@ export class SessionFiles {
    *
    * @param results - the results by position
    * @param options - `waits` is true to wait for the hashes of large files
-   * @returns warnings about the results, or undefined if no call was sent
+   * @returns warnings about the results, and the positions of the damaged ones; undefined if no call was sent
    */
   async end(
     results: ReadonlyMap<number, ResultInfo>,
     { waits }: { readonly waits: boolean },
-  ): Promise<readonly string[] | undefined> {
+  ): Promise<{ warnings: readonly string[]; damaged: readonly number[] } | undefined> {
     const { storedRun, planned, owner } = this.#run;
     // A detached run's coordinator checks even if it sent no call, since earlier coordinators may have run
     // them all.
@@ -329,19 +328,15 @@ export class SessionFiles {
             `some results are ${state} (${firstOf(reasonTexts(reasons, nameCalls), "; ")}): ` +
               `${option} computes them again`,
           ];
-    const damaged = [...this.#keyByTaskId(results)].flatMap(([id, result]) =>
-      evidence.observations.isDamaged(id, result.revision) ? id : [],
+    const damaged = [...results].flatMap(([at, { revision }]) =>
+      evidence.observations.isDamaged(taskIdAt(storedRun.calls, at), revision) ? at : [],
     );
-    return [
+    const warnings = [
       ...this.#changedScriptWarnings(files),
-      ...warn(
-        "unreliable",
-        new Map(damaged.length > 0 ? [[damageReason, damaged]] : []),
-        "a resume",
-      ),
       ...warn("outdated", new Map([...blockingCode, ...blocking]), update),
       ...warn("doubtful", doubtful, redoDoubtful),
     ];
+    return { warnings, damaged };
   }
 
   /** Returns the numbers of the results whose dependencies are no longer as they were. */
