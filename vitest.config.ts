@@ -56,7 +56,7 @@ const long = [
   "e2e/src/docs/{pages,readme}.test.ts",
   "e2e/src/resilience/{kill,shared-file-systems}.test.ts",
   "e2e/src/resilience/{full-run-disk,full-spill-disk,shared-pages}.test.ts",
-  "e2e/src/security/{commands,secrets}.test.ts",
+  "e2e/src/security/{colleagues,commands,secrets}.test.ts",
   "e2e/src/code-rules/linters.test.ts",
   "examples/*/src/*.test.ts",
   // They need what takes long to install or start: Dask, MPI, Spark, a browser, ssh, another Node.

@@ -149,7 +149,7 @@ export async function resumeCommand(folder: string, flags: ResumeFlags): Promise
     process.chdir(cwd);
   }
   const reload = update || dryRun || acceptNewCode;
-  const openOptions = { name, fn, reload, interactive: flags.interactive };
+  const openOptions = { name, fn, reload, trust: flags.trust, interactive: flags.interactive };
   if (fn && isPythonTarget(target ?? "")) {
     const { calls } = await openStoredMap(path, folder, openOptions);
     openOptions.fn = calledFromShell(fn, calls, (await storedShellRun(path, name))?.namedArguments);

@@ -52,6 +52,7 @@ export interface MapFlags extends ClusterFlags {
 export interface ResumeFlags extends ClusterFlags {
   name?: string;
   function?: string;
+  trust?: boolean;
 }
 
 export interface ResultsFlags {
@@ -214,7 +215,8 @@ function addResume(acme: Command, actions: MapActions): void {
     .description("resume a run: compute only the calls that are missing or failed")
     .argument("<folder>", folderHelp)
     .option("--name <function>", nameHelp)
-    .option("--function <function>", "use the current version of the function, as ./a.ts#compute");
+    .option("--function <function>", "use the current version of the function, as ./a.ts#compute")
+    .option("--trust", "execute the code of another user's run without asking");
   const resultOptions: MapOption[] = Object.values(groups.results);
   addFlags(
     resume.optionsGroup("Results:"),

@@ -22,6 +22,8 @@ export interface PublishOptions {
   readonly attempt?: number | string;
   /** Whether to replace an existing file. Default false: the existing file is kept. */
   readonly replace?: boolean;
+  /** The file's permissions, before the umask is applied. Default 0o666. */
+  readonly mode?: number;
   /**
    * Whether to use synchronous I/O except for flushes, which is several times cheaper for small files.
    * Default false.
@@ -131,7 +133,7 @@ async function publishParts(
   const { attempt = 0, replace = false, blocking = false } = options;
   const { syncsFile = true, syncsFolder = syncsFile } = options;
   const calls = blocking ? blockingExceptFlushes : backgroundCalls;
-  const temporary = await openTemporary(path, attempt, calls);
+  const temporary = await openTemporary(path, attempt, calls, options.mode);
   try {
     const written = await writeAndClose(temporary.handle, parts, options);
     await options.after;

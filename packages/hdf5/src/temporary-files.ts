@@ -41,6 +41,7 @@ export function openTemporary<F extends OpenFile>(
   finalPath: string,
   attempt: number | string,
   calls: FileCalls<F>,
+  mode?: number,
 ): MaybePromise<TemporaryFile<F>> {
   if (!/^[\w-]+$/.test(`${attempt}`)) {
     throw new Hdf5Error(
@@ -59,7 +60,7 @@ export function openTemporary<F extends OpenFile>(
       return tryName(i + 1);
     };
     return afterCall(
-      () => calls.open(path, "wx"),
+      () => calls.open(path, "wx", mode),
       (handle) => ({ path, handle }),
       onError,
     );

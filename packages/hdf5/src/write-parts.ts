@@ -238,15 +238,15 @@ export interface BlockingFile extends OpenFile {
 }
 
 export interface FileCalls<F extends OpenFile = OpenFile> {
-  open(path: string, flags: "wx" | "r" | "r+"): MaybePromise<F>;
+  open(path: string, flags: "wx" | "r" | "r+", mode?: number): MaybePromise<F>;
   link(from: string, to: string): MaybePromise<void>;
   rename(from: string, to: string): MaybePromise<void>;
   unlink(path: string): MaybePromise<void>;
   stat(path: string): MaybePromise<FileId>;
 }
 
-async function openInBackground(path: string, flags: string): Promise<OpenFile> {
-  const handle = await open(path, flags);
+async function openInBackground(path: string, flags: string, mode?: number): Promise<OpenFile> {
+  const handle = await open(path, flags, mode);
   const copyFrom: CopyFrom = (range) => copyInKernel(range, handle.fd);
   return Object.assign(handle, { copyFrom });
 }
@@ -260,8 +260,8 @@ export const backgroundCalls: FileCalls = {
 };
 
 export const blockingCalls: FileCalls<BlockingFile> = {
-  open: (path, flags) => {
-    const fd = openSync(path, flags);
+  open: (path, flags, mode) => {
+    const fd = openSync(path, flags, mode);
     return {
       writev: (pieces) => ({ bytesWritten: writevSync(fd, pieces) }),
       sync: () => fsyncSync(fd),
@@ -284,8 +284,8 @@ export const blockingCalls: FileCalls<BlockingFile> = {
 /** Blocks except for flushes, which are the slow part and are cheaper if they overlap. */
 export const blockingExceptFlushes: FileCalls = {
   ...blockingCalls,
-  open: (path, flags) => {
-    const handle = blockingCalls.open(path, flags) as BlockingFile;
+  open: (path, flags, mode) => {
+    const handle = blockingCalls.open(path, flags, mode) as BlockingFile;
     return { ...handle, sync: promisify(handle.syncInBackground) };
   },
 };

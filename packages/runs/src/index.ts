@@ -155,6 +155,8 @@ export {
 } from "./records/migrations/schemas.js";
 export { mergeObservations, readObservations } from "./records/observed-journal.js";
 export { isTokenName } from "./records/owner-files.js";
+export { isOtherUsers, privateFile } from "./records/private-files.js";
+export { isPrivateOption, publicCommand } from "./records/private-values.js";
 export {
   isSameProject,
   type Move,
@@ -164,6 +166,7 @@ export {
 } from "./records/project-move.js";
 export {
   earlierAttributes,
+  fullSessions,
   type GitState,
   gitAttributes,
   provenanceAttributes,
@@ -197,6 +200,7 @@ export {
 } from "./records/run-owner.js";
 export {
   codePath,
+  codeSummaryPath,
   errorFilePath,
   fileNameOf,
   forEachFile,
@@ -252,6 +256,7 @@ export type { CallDetails, MapFields, ResultRow, TypedMap } from "./table/row-ty
 export { currentRunParts, findRunToRead, RunParts } from "./table/run-parts.js";
 export type { RowSelection } from "./table/select-rows.js";
 export { acceptPlan } from "./upkeep/accept-plan.js";
+export { closeRecords } from "./upkeep/close-records.js";
 export { dropCopied } from "./upkeep/drop-copied.js";
 export { dropObjects } from "./upkeep/drop-objects.js";
 export { releaseUnopened, removeRecords, removeTemporaries } from "./upkeep/left-overs.js";

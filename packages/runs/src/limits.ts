@@ -187,6 +187,8 @@ export const rerunLimits = Object.freeze({
 
 /** Limits and intervals for a run's records and its ownership. */
 export const recordLimits = Object.freeze({
+  /** How much of a container is read at once to find an attribute's text. */
+  searchedBytes: 4 * 1024 * 1024,
   /** How long journal lines are buffered before they are written. */
   manifestBatchMs: 100,
   /** Larger inputs are not stored, so the run can only be resumed by a program that recreates them. */

@@ -20,6 +20,6 @@ export function setProgramArguments(value: ProgramArguments): void {
 export const programArguments = (): ProgramArguments =>
   argumentsOverride ?? { args: process.argv.slice(2) };
 
-/** The command line for records that others can read. Omits a user program's arguments, which may hold secrets. */
-export const publicCommandLine = (): string[] =>
+/** The command line for a run's provenance. Omits a user program's arguments, since any of them may be a secret. */
+export const recordedCommandLine = (): string[] =>
   process.argv.slice(0, argumentsOverride === undefined ? 2 : undefined);

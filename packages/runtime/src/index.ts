@@ -4,7 +4,7 @@
 export {
   type ProgramArguments,
   programArguments,
-  publicCommandLine,
+  recordedCommandLine,
   setProgramArguments,
 } from "./command-line.js";
 export { type Deferred, deferred } from "./deferred.js";

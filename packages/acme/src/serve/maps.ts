@@ -70,7 +70,7 @@ export async function resumeMap(
   process.chdir(await workingFolderOf(folder, { name }));
   const options: DetachOptions = { ...requestOptions, ...serveOptions };
   const reload = options.resume?.update || options.resume?.acceptNewCode;
-  const pmap = await ParallelMap.open(folder, { name, reload, interactive: false });
+  const pmap = await ParallelMap.open(folder, { name, reload, trust, interactive: false });
   if (detach) await pmap.detach(options);
   else await compute(pmap, { ...options, signal }, answers);
   return null;

@@ -152,11 +152,11 @@ export class ParallelMap<const A extends readonly unknown[], R> {
 
   /**
    * Loads the function and inputs of an existing run from its folder. The map's `compute()` resumes that run.
-   * Loading another user's run executes their code, so it names them and asks first if there is a terminal.
+   * Loading another user's run executes their code, so it asks first on a terminal, and needs `trust` without one.
    *
    * @param dir - the run folder, relative to the working directory
-   * @throws NoRunError if there is no run, FunctionShipError if its function cannot be loaded, OtherUsersRunError if
-   *   the user declines
+   * @throws NoRunError if there is no run, FunctionShipError if its function cannot be loaded, OtherUsersRunError
+   *   without that consent, or if the function is private to that user
    * @example
    * ```ts
    * const pmap = await ParallelMap.open("results");
@@ -169,7 +169,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   ): Promise<ParallelMap<readonly unknown[], unknown>> {
     expectKind(["the folder of a run", dir], "text", 'ParallelMap.open("results")');
     checkOptions(whichMapNames, which);
-    await confirmOtherUsersCode(await findRun(dir, which), which.interactive ?? true);
+    await confirmOtherUsersCode(await findRun(dir, which), which);
     const { fn, inputs, ...earlier } = await restoreRun(dir, which);
     return ParallelMap.#fromInputs(fn, () => inputs, earlier);
   }
@@ -191,8 +191,9 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     options: WithPerCall<ResumeRunOptions<E>> = {},
   ): Promise<Computed<unknown, "files", E>> {
     const { update, plan, acceptNewCode } = options.resume ?? {};
-    const { name, fn, reload = update || plan || acceptNewCode, ...rest } = options;
-    const pmap = await ParallelMap.open(dir, { name, fn, reload, interactive: rest.interactive });
+    const { name, fn, trust, reload = update || plan || acceptNewCode, ...rest } = options;
+    const which = { name, fn, reload, trust, interactive: rest.interactive };
+    const pmap = await ParallelMap.open(dir, which);
     return pmap.compute<"files", E>(rest as ComputeMapOptions<"files", E>);
   }
 

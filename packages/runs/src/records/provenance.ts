@@ -2,18 +2,21 @@
 // which versions and options. It has no effect on whether results are valid.
 //
 // A session describes itself with `sessionStart` and `readGitState`, and is stored by `writeProvenance`. `sessionsIn`
-// reads the sessions back. The `…Attributes` functions provide the same facts for the HDF5 container.
+// reads the sessions back, and `fullSessions` adds what is kept in a private file. The `…Attributes` functions provide the same facts for the HDF5 container.
 
 import { execFile } from "node:child_process";
 import { hostname, userInfo } from "node:os";
 import { dirname, join } from "node:path";
-import type { Attributes } from "@acme/hdf5";
+import { isDeepStrictEqual } from "node:util";
+import type { Attributes, PublishOptions } from "@acme/hdf5";
 import { release } from "@acme/protocol";
-import { publicCommandLine } from "@acme/runtime";
-import { readTextNow, tryLstat } from "@acme/runtime/files";
+import { recordedCommandLine } from "@acme/runtime";
+import { readTextNow, removeFileSync, tryLstat } from "@acme/runtime/files";
 import { decodeValue } from "@acme/serialize";
 import { publishRecord, readFrames } from "../files/frame-files.js";
 import { recordLimits } from "../limits.js";
+import { isOtherUsers, privateFile } from "./private-files.js";
+import { isPrivateOption, publicCommand } from "./private-values.js";
 import type { RunFile, StoredRun } from "./run-file.js";
 import type { RunPaths } from "./run-paths.js";
 
@@ -37,7 +40,7 @@ export type SessionStart = ReturnType<typeof sessionStart> & {
 };
 
 /** @param command - the command line; for a detached run, the one that submitted it */
-export function sessionStart(command: readonly string[] = publicCommandLine()) {
+export function sessionStart(command: readonly string[] = recordedCommandLine()) {
   return {
     user: userName(),
     host: hostname(),
@@ -98,7 +101,7 @@ export function provenanceAttributes(run: RunFile, start: SessionStart): Attribu
     run_id: run.runId,
     user,
     host,
-    command: command.join(" "),
+    command: publicCommand(command).join(" "),
     ...revisionAttributes(run),
     run_seed: BigInt(run.seed ?? 0),
   };
@@ -159,13 +162,65 @@ export async function writeProvenance(
     scheduler: where?.scheduler,
     cluster: where?.origin,
   };
-  const otherSessions = (await sessionsIn(paths.provenance)).filter(
+  const otherSessions = (await sessionsToKeep(paths)).filter(
     (one) => one.session !== currentSession.session,
   );
-  const text = `${JSON.stringify({ ...runInfo, sessions: [...otherSessions, currentSession] }, null, 2)}\n`;
   // If a power failure undoes the entry of the end, the journal still has it.
   const syncsFolder = session.ended === undefined || session.outcome === "detached";
-  await publishRecord(paths.provenance, [Buffer.from(text)], { replace: true, after, syncsFolder });
+  const sessions = [...otherSessions, currentSession as StoredSession];
+  await publishProvenance(paths, { ...runInfo, sessions }, { after, syncsFolder });
+}
+
+/** A file that this user writes counts as theirs, so the sessions in it that others have recorded are marked. */
+async function sessionsToKeep(paths: RunPaths): Promise<StoredSession[]> {
+  if (![paths.provenance, paths.privateSessions].some(isOtherUsers)) return fullSessions(paths);
+  const sessions = await sessionsIn(paths.provenance);
+  return sessions.map((one) => ({ ...publicSession(one), isAdopted: true }));
+}
+
+function publicSession(session: StoredSession): StoredSession {
+  const { command, options } = session;
+  const entries = Object.entries(options ?? {}).filter((entry) => !isPrivateOption(...entry));
+  return {
+    ...session,
+    ...(Array.isArray(command) && { command: publicCommand(command.map(String)) }),
+    ...(options && { options: Object.fromEntries(entries) }),
+  };
+}
+
+const hasPrivateValues = ({ command, options }: StoredSession): boolean =>
+  Object.entries(options ?? {}).some((entry) => isPrivateOption(...entry)) ||
+  !isDeepStrictEqual(command, publicSession({ command }).command);
+
+async function publishProvenance(
+  paths: RunPaths,
+  provenance: { readonly sessions: readonly StoredSession[] },
+  options: PublishOptions,
+): Promise<void> {
+  const bytesOf = (value: object) => [Buffer.from(`${JSON.stringify(value, null, 2)}\n`)];
+  const sessions = provenance.sessions
+    .filter(hasPrivateValues)
+    .map(({ session, command, options }) => ({ session, command, options }));
+  const privatePart =
+    sessions.length > 0
+      ? publishRecord(paths.privateSessions, bytesOf({ sessions }), { ...options, ...privateFile })
+      : Promise.resolve(options.after).then(() => removeFileSync(paths.privateSessions));
+  const shown = { ...provenance, sessions: provenance.sessions.map(publicSession) };
+  await publishRecord(paths.provenance, bytesOf(shown), {
+    ...options,
+    replace: true,
+    after: privatePart,
+  });
+}
+
+/** Whether `provenance.json` shows private values, as those of earlier releases do. */
+export const showsPrivateValues = async ({ provenance }: RunPaths): Promise<boolean> =>
+  (await sessionsIn(provenance)).some(hasPrivateValues);
+
+/** Moves them to the private file. */
+export async function hidePrivateValues(paths: RunPaths, guard: () => void): Promise<void> {
+  const provenance = JSON.parse(readTextNow(paths.provenance) ?? "");
+  await publishProvenance(paths, { ...provenance, sessions: await fullSessions(paths) }, { guard });
 }
 
 /** Reads the container attributes of earlier sessions, which apply unless this session overrides them. */
@@ -185,7 +240,9 @@ interface StoredSession {
   readonly session?: unknown;
   /** The working directory. */
   readonly folder?: string;
-  readonly command?: readonly unknown[];
+  readonly command?: readonly unknown[] | undefined;
+  /** Set if another user had recorded the session. */
+  readonly isAdopted?: boolean;
   readonly git?: GitState;
   readonly options?: { readonly outputDir?: string; readonly container?: string };
 }
@@ -198,6 +255,12 @@ export async function sessionsIn(path: string): Promise<StoredSession[]> {
   } catch {
     return [];
   }
+}
+
+/** Returns the sessions with their private values, if this user can read those. */
+export async function fullSessions(paths: RunPaths): Promise<StoredSession[]> {
+  const parts = new Map((await sessionsIn(paths.privateSessions)).map((one) => [one.session, one]));
+  return (await sessionsIn(paths.provenance)).map((one) => ({ ...one, ...parts.get(one.session) }));
 }
 
 /** Whether the latest session that set the `container` option asked for links. */

@@ -55,6 +55,10 @@ export interface RunPaths {
   /** A shortened record of the arguments, if the inputs are large. */
   readonly inputColumns: string;
   readonly attributes: string;
+  /** The commands and options of the sessions in full, where `provenance` leaves something out. */
+  readonly privateSessions: string;
+  /** The options of the last detached start. */
+  readonly detachOptions: string;
   readonly journal: string;
   readonly errors: string;
   /** The folder of the calls' logs. All functions share it, and each file name includes the function's name. */
@@ -113,6 +117,8 @@ export function runPaths(folder: string, location: RunPathOptions): RunPaths {
     submitted: join(records, "submitted.ndjson"),
     inputColumns: join(records, "input-columns.msgpack"),
     attributes: join(records, "attributes.msgpack"),
+    privateSessions: join(records, "private-sessions.json"),
+    detachOptions: join(records, "detach-options.json"),
     journal: join(records, "manifest.ndjson"),
     errors: join(records, "errors"),
     logs: join(main, "logs"),
@@ -159,6 +165,10 @@ export const guestFunctionName = (folder: string): string | undefined =>
 /** Returns the path of a stored function, which is named after the first 16 digits of its hash. */
 export const codePath = ({ records }: RunPaths, hash: string): string =>
   join(records, `code-${hash.slice(0, 16)}.msgpack`);
+
+/** Returns the path of what other users may know about a stored function. */
+export const codeSummaryPath = ({ records }: RunPaths, hash: string): string =>
+  join(records, `summary-${hash.slice(0, 16)}.msgpack`);
 
 /** Runs `visit` for each file, with limited concurrency. */
 export async function forEachFile<T>(

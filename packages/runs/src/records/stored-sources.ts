@@ -1,5 +1,6 @@
 // Stores copies of the user's modules in `.acme/.sources/`, named by their SHA-256, when a plan is
-// accepted. Calls run these copies, even if the original files change later.
+// accepted. Calls run these copies, even if the original files change later. Only the user who stored a copy can
+// read it: the original may be private, or become so, and the run folder may be moved to a public place.
 
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -7,6 +8,7 @@ import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
 import { makeSubfolder, namesIn } from "@acme/runtime/files";
 import { NoRunError } from "../errors.js";
+import { isOtherUsers, privateFile } from "./private-files.js";
 import type { Ownership } from "./run-owner.js";
 import { forEachFile, type RunPaths } from "./run-paths.js";
 
@@ -27,13 +29,15 @@ export function readSource(path: string): Source | undefined {
   }
 }
 
-/** Stores the modules that are not stored yet. */
+/** Stores the modules that this user has not stored yet. Another user's copy is unreadable, or may be forged. */
 export async function storeSources(paths: RunPaths, sources: readonly Source[]): Promise<void> {
   const existing = new Set(await namesIn(paths.sources));
-  const missing = sources.filter(({ sha256 }) => !existing.has(sha256));
+  const missing = sources.filter(
+    ({ sha256 }) => !existing.has(sha256) || isOtherUsers(join(paths.sources, sha256)),
+  );
   if (missing.length > 0) makeSubfolder(paths.sources);
   await forEachFile(missing, async ({ sha256, bytes }) => {
-    await publishBytes(join(paths.sources, sha256), [bytes]);
+    await publishBytes(join(paths.sources, sha256), [bytes], privateFile);
   });
 }
 

@@ -8,10 +8,11 @@ import { encodeValue } from "@acme/serialize";
 import { OutputExistsError } from "../errors.js";
 import { writeFrames } from "../files/frame-files.js";
 import type { FileRecord } from "../records/file-record.js";
+import { privateFile } from "../records/private-files.js";
 import { writeRunFile } from "../records/run-description.js";
 import type { StoredRun } from "../records/run-file.js";
 import type { Ownership } from "../records/run-owner.js";
-import { codePath } from "../records/run-paths.js";
+import { codePath, codeSummaryPath } from "../records/run-paths.js";
 import type { EncodedInputs } from "../records/stored-inputs.js";
 import { pruneSources, type Source, storeSources } from "../records/stored-sources.js";
 
@@ -21,6 +22,8 @@ export interface PlanRecords {
   readonly next: StoredRun;
   /** The serialized function, and the hash in the name of its file. */
   readonly code: { readonly hash: string; readonly frames: readonly Uint8Array[] };
+  /** What other users may know about the function. */
+  readonly codeSummary: readonly Uint8Array[];
   readonly inputs: EncodedInputs;
   readonly sources: readonly Source[];
   /** The hashes of the module texts that stay, because results were computed with them. */
@@ -40,7 +43,8 @@ export async function acceptPlan(owner: Ownership, records: PlanRecords): Promis
   const guard = owner.refuseUnlessHeld;
   const options = { replace: true, syncsFolder: false, guard };
   const writes = [
-    writeFrames(codePath(paths, code.hash), code.frames, options),
+    writeFrames(codePath(paths, code.hash), code.frames, { ...options, ...privateFile }),
+    writeFrames(codeSummaryPath(paths, code.hash), records.codeSummary, options),
     storeSources(paths, sources),
     files.save(paths.files, options),
   ];

@@ -72,7 +72,7 @@ class Batch:
         pickled.surroundings.refuse_differences()
         if used_generators is not None:
             pickled.split_generators(None, used_generators)
-        self.archive = MemoryArchive(pickled.surroundings.may_hold_keys())
+        self.archive = MemoryArchive()
         pickled.write_to(self.archive)
         if pickled.generators is not None:
             pickled.generators.take(None, name)
@@ -162,7 +162,7 @@ class Batch:
 
     def archive_of_map(self) -> MemoryArchive:
         """What a process reads before its first call."""
-        archive = MemoryArchive(self.archive.is_private)
+        archive = MemoryArchive()
         archive.entries, files = self._entries_of(["process", "shared"])
         archive.buffers = {name: self.archive.buffers[name] for name in files}
         for name, data in self.archive.entries.items():

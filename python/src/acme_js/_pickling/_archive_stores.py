@@ -21,9 +21,9 @@ class FolderArchive(contextlib.ExitStack):
     It reuses the large buffers of earlier maps.
     """
 
-    def __init__(self, folder: str, syncs: bool, is_private: bool) -> None:
+    def __init__(self, folder: str, syncs: bool) -> None:
         super().__init__()
-        self._folder, self._syncs, self._is_private = folder, syncs, is_private
+        self._folder, self._syncs = folder, syncs
         self._files = {f"{uuid.uuid4().hex}.zip": None}
         #: Folders of other runs, by the name of a large buffer that each has.
         self.elsewhere: dict[str, str] = {}
@@ -47,20 +47,20 @@ class FolderArchive(contextlib.ExitStack):
             # The file system may have no hard links, and the other run may be gone.
             with contextlib.suppress(OSError):
                 os.link(os.path.join(self.elsewhere[name], name), path)
-        if not os.path.exists(path):
+        # Another user's file of this name cannot be read, and is replaced.
+        if not os.access(path, os.R_OK):
             with self._publishing(name) as file:
                 file.write(buffer)
         self._files[name] = None
 
     def _publishing(self, name: str) -> contextlib.AbstractContextManager[Any]:
-        return publishing(os.path.join(self._folder, name), self._syncs, self._is_private)
+        return publishing(os.path.join(self._folder, name), self._syncs)
 
 
 class MemoryArchive:
     """Copies small entries, but only refers to large buffers: use those before they change."""
 
-    def __init__(self, is_private: bool) -> None:
-        self.is_private = is_private
+    def __init__(self) -> None:
         self.entries: dict[str, bytes] = {}
         self.buffers: dict[str, memoryview] = {}
 
@@ -80,7 +80,7 @@ class MemoryArchive:
 
     def write(self, folder: str, syncs: bool) -> list[str]:
         """Returns the files written."""
-        with FolderArchive(folder, syncs, self.is_private) as archive:
+        with FolderArchive(folder, syncs) as archive:
             for name, data in self.entries.items():
                 archive.add(name, data)
             for name, buffer in self.buffers.items():
@@ -89,12 +89,11 @@ class MemoryArchive:
 
 
 @contextlib.contextmanager
-def publishing(path: str, syncs: bool = False, is_private: bool = False) -> Iterator[IO[bytes]]:
-    """Writes a file atomically and, with ``syncs``, durably."""
+def publishing(path: str, syncs: bool = False) -> Iterator[IO[bytes]]:
+    """Writes a file atomically and, with ``syncs``, durably. It is private: it may hold a key."""
     temporary = f"{path}.{uuid.uuid4().hex}.tmp"
     try:
-        mode = 0o600 if is_private else 0o666
-        with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as file:
+        with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
             yield file
             file.flush()
             if syncs:

@@ -61,6 +61,8 @@ def detailed(value: Any, depth: int = DEPTH) -> str:
 
 def _detailed(value: Any, depth: int) -> str:
     kind = type(value).__name__
+    if value is ...:
+        return "..."
     if isinstance(value, str):
         return repr(str(value))
     if isinstance(value, (numpy.number, numpy.bool_, numpy.dtype)):
@@ -178,6 +180,9 @@ def _function(function: types.FunctionType, depth: int) -> str:
         name = _lambda_source(code) or name
         parameters = inspect.signature(function).parameters.values()
         bound.update({one.name: one.default for one in parameters if one.default is not one.empty})
+    # Others can read labels, and a text, or an object with one, may be a key.
+    shown = (int, float, complex, numpy.number, types.FunctionType, type(None))
+    bound = {key: one if isinstance(one, shown) else ... for key, one in bound.items()}
     is_decorated = hasattr(function, "__wrapped__")
     return _call(f"{name} ", (), bound, depth) if bound and not is_decorated else name
 

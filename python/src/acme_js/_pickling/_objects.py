@@ -147,7 +147,7 @@ class PickledMap:
         self.warnings += migration.warnings
 
     def write(self, folder: str, syncs: bool) -> None:
-        with FolderArchive(folder, syncs, self.surroundings.may_hold_keys()) as archive:
+        with FolderArchive(folder, syncs) as archive:
             archive.elsewhere = self.elsewhere
             self.write_to(archive)
         self.elsewhere.update(dict.fromkeys(archive.files[1:], folder))

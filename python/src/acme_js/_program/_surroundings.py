@@ -73,10 +73,6 @@ class Surroundings:
         if self.refusals:
             raise TypeError("; ".join(self.refusals))
 
-    def may_hold_keys(self) -> bool:
-        """Whether calls get values from set-up, or Hydra's command line, which may be secret."""
-        return bool(self.state.changes or self.set_up.steps)
-
     def _read_settings(self, reach: LibraryReach, initializer: Any) -> Settings:
         settings = {}
         for name, library in LIBRARIES.items():

@@ -15,7 +15,7 @@ import {
 } from "@acme/runs";
 import { namesIn } from "@acme/runtime/files";
 import { callKeys } from "../rerun/call-keys.js";
-import { restoreInputs } from "../rerun/restore-run.js";
+import { inputsToCompare } from "../rerun/restore-run.js";
 import type { Code } from "../rerun/stored-code.js";
 import { loadAllCalls } from "../session/plan-run.js";
 import type { Candidate, KnownCall } from "./core/choose-run.js";
@@ -94,7 +94,7 @@ async function readKnownCalls(folder: string, name: string): Promise<KnownCalls 
 
 async function callsOf(storedRun: StoredRun): Promise<KnownCall[]> {
   const { run, calls } = storedRun;
-  const inputs = run.inputs.stored && (await restoreInputs(storedRun).catch(() => undefined));
+  const inputs = run.inputs.stored && (await inputsToCompare(storedRun).catch(() => undefined));
   const keys = inputs ? await callKeys(inputs) : (calls.keys ?? []);
   return [
     ...keys.map((key, at) => ({ id: taskIdAt(calls, at), key, isListed: true })),

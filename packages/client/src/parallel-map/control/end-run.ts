@@ -32,6 +32,7 @@ import { OtherUsersRunError } from "../errors/map-errors.js";
 import { writeRunReport } from "../results-page/write-report.js";
 import { describeRun, type RunDescription } from "../status/describe-run.js";
 import {
+  coordinatorLogMode,
   coordinatorLogPath,
   type DetachRequest,
   freeReserve,
@@ -210,6 +211,7 @@ async function runThenCommand(
   const log = await open(
     hasFolder ? coordinatorLogPath(run) : devNull,
     O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW,
+    coordinatorLogMode,
   );
   const child = spawn("/bin/sh", ["-c", run.thenCommand as string], {
     env,

@@ -4,7 +4,13 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFile } from "node:fs/promises";
 import { give } from "@acme/calls";
-import { coordinatorLogPath, isMissing, readRecord, type Submission } from "../status/records.js";
+import {
+  coordinatorLogMode,
+  coordinatorLogPath,
+  isMissing,
+  readRecord,
+  type Submission,
+} from "../status/records.js";
 import {
   claimOldestWaiting,
   removeAllWaiting,
@@ -19,10 +25,9 @@ export async function runWaitingSubmissions(run: Pick<Submission, "records">): P
     const submission = await claimOldestWaiting(run);
     if (submission === undefined) return;
     const output = await runSubmitCommand(submission).catch((error: Error) => `${error.message}\n`);
-    await appendFile(
-      coordinatorLogPath(run),
-      `acme: submitting ${submission.text}\n${output}`,
-    ).catch(() => {});
+    await appendFile(coordinatorLogPath(run), `acme: submitting ${submission.text}\n${output}`, {
+      mode: coordinatorLogMode,
+    }).catch(() => {});
     await removeWaiting(run, submission);
   }
 }

@@ -1,11 +1,11 @@
 // Defines the options that apply only to a detached run, and stores them so that a resumed run can reuse
 // them.
-import { join } from "node:path";
 import { inspect } from "node:util";
-import { type RunPaths, sessionsIn, unstoredFlags } from "@acme/runs";
+import { publishBytes } from "@acme/hdf5";
+import { privateFile, type RunPaths, sessionsIn, unstoredFlags } from "@acme/runs";
 import { type Frontend, type MapOptionWith, mapOptions, spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
-import { readJson, writeJson } from "../status/records.js";
+import { readJson } from "../status/records.js";
 import { findOtherOwner } from "../status/run-author.js";
 
 /** The options of {@link ParallelMap.detach} that `compute()` does not have. */
@@ -33,12 +33,12 @@ const storedOptionNames = Object.entries(mapOptions)
   .filter(([, { target, kept }]) => target === "detach" && kept)
   .map(([name]) => name as MapOptionWith<{ target: "detach" }>);
 
-const optionsPath = ({ records }: RunPaths): string => join(records, "detach-options.json");
-
+/** The file is private, since a shell command may hold a password. */
 export const storeDetachOptions = (
   paths: RunPaths,
   { script: _, ...options }: DetachOnlyOptions,
-): Promise<unknown> => writeJson(optionsPath(paths), options);
+): Promise<unknown> =>
+  publishBytes(paths.detachOptions, [Buffer.from(JSON.stringify(options))], privateFile);
 
 /** Fills in missing options from the last submission. Also returns a note on which were reused or could not be. */
 export async function withEarlierOptions(
@@ -46,7 +46,11 @@ export async function withEarlierOptions(
   requested: DetachOnlyOptions,
   frontend: Frontend,
 ): Promise<{ readonly options: DetachOnlyOptions; readonly note: string | undefined }> {
-  const storedOptions = readJson<DetachOnlyOptions>(optionsPath(paths));
+  // Do not reuse another user's options: their `thenCommand` would run under the current user's account.
+  const owner = findOtherOwner([paths.detachOptions]);
+  if (owner !== undefined)
+    return { options: requested, note: `not taken over from ${owner}: the options for detaching` };
+  const storedOptions = readJson<DetachOnlyOptions>(paths.detachOptions);
   if (storedOptions === undefined)
     return { options: requested, note: await lostOptionsWarning(paths, requested) };
   const names = storedOptionNames.filter(
@@ -55,10 +59,6 @@ export async function withEarlierOptions(
   if (names.length === 0) return { options: requested, note: undefined };
   const spell = spellingFor(frontend);
   const text = names.map((name) => `${spell(name)} ${inspect(storedOptions[name])}`).join(", ");
-  // Do not reuse another user's options: their `thenCommand` would run under the current user's account.
-  const owner = findOtherOwner([optionsPath(paths)]);
-  if (owner !== undefined)
-    return { options: requested, note: `not taken over from ${owner}: ${text}` };
   const reusedOptions = Object.fromEntries(names.map((name) => [name, storedOptions[name]]));
   return { options: { ...reusedOptions, ...definedOnly(requested) }, note: `as before: ${text}` };
 }

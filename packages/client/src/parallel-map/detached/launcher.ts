@@ -12,6 +12,7 @@ import { isGone } from "@acme/runtime/files";
 import { timeLimitSignal } from "@acme/runtime/values";
 import { detachLimits } from "../core/detach-limits.js";
 import {
+  coordinatorLogMode,
   coordinatorLogPath,
   coordinatorProgram,
   type DetachRequest,
@@ -201,7 +202,7 @@ function tryCreateFolder(folder: string): boolean {
 /** Opens the run's log. Returns undefined on failure, as on a full disk; the job's stderr is then used instead. */
 function openLog(path: string): number | undefined {
   try {
-    return openSync(path, "a");
+    return openSync(path, "a", coordinatorLogMode);
   } catch {
     return undefined;
   }

@@ -6,6 +6,7 @@ import { laterStarts, startsFolder } from "@acme/calls";
 import { standardError } from "@acme/runtime";
 import type { RunProcess } from "../../kept-cluster.js";
 import {
+  coordinatorLogMode,
   coordinatorLogPath,
   coordinatorProgram,
   type DetachRequest,
@@ -21,7 +22,7 @@ export function print(text: string): void {
 /** Appends a message to the run's log without keeping the file open. */
 export function appendToLog(run: DetachRequest, text: string): void {
   try {
-    appendFileSync(coordinatorLogPath(run), logLine(text));
+    appendFileSync(coordinatorLogPath(run), logLine(text), { mode: coordinatorLogMode });
   } catch {
     // The folder may be gone, or the quota full.
   }

@@ -6,8 +6,9 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { mkdir, open } from "node:fs/promises";
 import { hostname } from "node:os";
-import { OwnerToken } from "@acme/runs";
-import { publicCommandLine, standardError } from "@acme/runtime";
+import { isOtherUsers, OwnerToken } from "@acme/runs";
+import { recordedCommandLine, standardError } from "@acme/runtime";
+import { removeFile } from "@acme/runtime/files";
 import { pluralize } from "@acme/runtime/text";
 import { chooseProvider, startLocalCluster } from "../../cluster-provider.js";
 import { commandWarnings } from "../../command/command.js";
@@ -28,6 +29,7 @@ import { followHint, inputsText, keptText, storedFunctionText } from "../report/
 import { runsAsStored } from "../rerun/stored-code.js";
 import { RunSession } from "../session/run-session.js";
 import {
+  coordinatorLogMode,
   coordinatorLogPath,
   coordinatorProgram,
   type DetachRequest,
@@ -231,6 +233,8 @@ async function submit(
     const details = { jobs: jobs.length, memoryEstimate: await memoryEstimate };
     await writeJson(requestPath(run.kept.folder), { ...request, ...details });
     await folder.accept();
+    // This user could not append to the log of another.
+    if (isOtherUsers(coordinatorLogPath(run))) await removeFile(coordinatorLogPath(run));
     await storeDetachOptions(folder.paths, detachOptions);
     await reserveDiskSpace(run);
     if (!(await writeRecord(run, "", run))) throw new RunDetachedError(run.folder, "waiting");
@@ -290,13 +294,13 @@ function createRequest(
     only,
     cwd,
     options: { ...rest, interactive: false },
-    command: publicCommandLine(),
+    command: recordedCommandLine(),
     env: { ...(program?.variables ?? process.env) },
   };
 }
 
 async function startSupervisor(request: DetachRequest, { id = "" }: OwnerToken): Promise<void> {
-  const log = await open(coordinatorLogPath(request), "a");
+  const log = await open(coordinatorLogPath(request), "a", coordinatorLogMode);
   // Do not keep the log open if jobs write to it: on NFS, this host would read zeros where other hosts have
   // appended.
   const output = request.inJob ? "ignore" : log.fd;

@@ -252,7 +252,7 @@ export class RunDetachedError extends AcmeError {
   }
 }
 
-/** Thrown when another user's run is cancelled or taken over, or the user declines to execute its code. */
+/** Thrown when another user's run is cancelled or taken over, or its code is private or would run without consent. */
 export class OtherUsersRunError extends AcmeError {
   readonly code = "OTHER_USERS_RUN";
   /** Path of the run folder. */

@@ -4,7 +4,7 @@
 
 import { inspect } from "node:util";
 import type { RunPaths } from "@acme/runs";
-import { sessionsIn } from "@acme/runs";
+import { fullSessions } from "@acme/runs";
 import { computeOptionNames, isInMilliseconds, mapOptions, spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { currentClient } from "../../current-client.js";
@@ -19,6 +19,9 @@ const clusterOptionNames = [...ownedClusterOptions, "setupTimeout", "local"] as 
 
 const storedOptionNames = computeOptionNames((option) => option.kept);
 
+/** The options that make acme run something, and that are therefore not taken from other users' sessions. */
+const executedOptionNames = ["prologue", "jobOptions", "python"];
+
 /** Each row names an option, followed by the earlier options that are dropped when it is given. */
 const supersededOptions = [
   ["cleanupPayload", "container"],
@@ -29,10 +32,11 @@ const supersededOptions = [
 ] as const;
 
 /** Merges the options of the run's earlier sessions. Later sessions take precedence. */
-export async function earlierOptions({ provenance }: RunPaths): Promise<ComputeMapOptions> {
+export async function earlierOptions(paths: RunPaths): Promise<ComputeMapOptions> {
   let options: ComputeMapOptions = {};
-  for (const session of await sessionsIn(provenance)) {
+  for (const session of await fullSessions(paths)) {
     const storedEntries = Object.entries(session.options ?? {}).filter(([name, value]) => {
+      if (session.isAdopted && executedOptionNames.includes(name)) return false;
       // Skip null, which is how JSON stores Infinity.
       return value !== null && storedOptionNames.some((one) => one === name);
     });

@@ -3,7 +3,7 @@ import { appendFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { formatStamp } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
-import { statOf } from "@acme/runs";
+import { isPrivateOption, privateFile, statOf } from "@acme/runs";
 
 export type LogLevel = "DEBUG" | "INFO" | "ANNOUNCE" | "WARNING" | "ERROR";
 
@@ -39,12 +39,16 @@ export function logPath({ logfile, folder, name }: LogLocation): string | undefi
 /** Buffers lines until `startWriting` is called. Write errors are ignored. */
 export class LogFile {
   readonly #path: string;
+  readonly #mode: number | undefined;
   #buffered = "";
   #pendingWrite: Promise<void> | undefined;
   #isBuffering = true;
 
-  constructor(path: string) {
+  /** @param options - the map's. Messages may quote them, so the log is private if one of them is. */
+  constructor(path: string, options: object = {}) {
     this.#path = path;
+    const isPrivate = Object.entries(options).some((entry) => isPrivateOption(...entry));
+    this.#mode = isPrivate ? privateFile.mode : undefined;
   }
 
   /** Queues a line. Lines are written asynchronously, in order. */
@@ -70,7 +74,7 @@ export class LogFile {
     while (this.#buffered !== "") {
       const text = this.#buffered;
       this.#buffered = "";
-      await appendFile(this.#path, text).catch(() => {});
+      await appendFile(this.#path, text, { mode: this.#mode }).catch(() => {});
     }
     this.#pendingWrite = undefined;
   }

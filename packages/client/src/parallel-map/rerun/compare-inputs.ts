@@ -24,7 +24,7 @@ import {
   partialCompareWarning,
 } from "./pickled-changes.js";
 import { getLegacyMap } from "./pickled-map.js";
-import { restoreInputs } from "./restore-run.js";
+import { inputsToCompare } from "./restore-run.js";
 import { usedPartOfArguments } from "./used-fields.js";
 
 export interface InputsComparison extends MatchedCalls {
@@ -77,7 +77,7 @@ export async function compareInputs(
   const storedCountText = run.count === null ? "any number of calls" : pluralize(run.count, "call");
   const countsText = `${storedCountText} then, ${inputs.count} now`;
   const hasCountChanged = inputs.count !== (run.count ?? Number.POSITIVE_INFINITY);
-  const storedInputs = run.inputs.stored ? await restoreInputs(storedRun) : undefined;
+  const storedInputs = run.inputs.stored ? await inputsToCompare(storedRun) : undefined;
   const earlierKeys = storedInputs === undefined ? calls.keys : await callKeys(storedInputs);
   if (earlierKeys === undefined || inputs.isLazy) {
     const reason = "calls cannot be matched where inputs are not stored or come from a generator";
@@ -87,7 +87,7 @@ export async function compareInputs(
     );
   }
   const movedKeys =
-    storedInputs && move && (await callKeys(await restoreInputs(storedRun, { move })));
+    storedInputs && move && (await callKeys(await inputsToCompare(storedRun, move)));
   const keys = await callKeys(inputs);
   const usedPart = await usedPartOfArguments({ fn, options }, storedRun);
   const usedKeys = usedPart && storedInputs && (await callKeys(storedInputs, usedPart));

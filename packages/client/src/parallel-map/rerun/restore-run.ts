@@ -8,6 +8,8 @@ import {
   fileNameOf,
   findRun,
   type InputsReading,
+  isOtherUsers,
+  type Move,
   moveBetween,
   NoRunError,
   readInputs,
@@ -35,6 +37,8 @@ export interface WhichMap extends WhichRun {
   readonly reload?: boolean | undefined;
   /** Whether to ask on a terminal before the code of another user's run is loaded; default true. */
   readonly interactive?: boolean | undefined;
+  /** Whether to load the code of another user's run without asking; default false. */
+  readonly trust?: boolean | undefined;
 }
 
 export const whichMapNames = Object.keys({
@@ -42,6 +46,7 @@ export const whichMapNames = Object.keys({
   fn: true,
   reload: true,
   interactive: true,
+  trust: true,
 } satisfies AllOptions<WhichMap>);
 
 /** A map and where its results go. */
@@ -62,7 +67,12 @@ async function loadStoredFunction(
   const { run, paths } = storedRun;
   const fn = await restoreFunction(storedRun, options).catch((error: unknown) => {
     if (error instanceof FunctionShipError) throw error;
-    throw new NoRunError(paths.folder, "its function cannot be read", error);
+    const advice = "run its program or command again, with this output folder";
+    throw new NoRunError(
+      paths.folder,
+      `its function cannot be read, as in a copy of another user's folder: ${advice}`,
+      error,
+    );
   });
   // A renamed bound function loses its name in serialization.
   if (fileNameOf(fn) !== run.name) Object.defineProperty(fn, "name", { value: run.function });
@@ -145,6 +155,10 @@ export async function restoreInputs(
   const namedColumns = columns.map(({ values }, at) => ({ name: `argument ${at + 1}`, values }));
   return makeInputs({ ...rest, columns: namedColumns });
 }
+
+/** Reads the stored inputs to compare them. Functions among them are not loaded if another user has stored them. */
+export const inputsToCompare = (storedRun: StoredRun, move?: Move): Promise<Inputs> =>
+  restoreInputs(storedRun, { move, skipsCode: isOtherUsers(storedRun.paths.inputs) });
 
 /**
  * Checks, before a map is stored, that another process could restore it.

@@ -1,21 +1,26 @@
 // Serializes (`serializeCode`), compares (`codeDifferences`) and restores (`restoreFunction`) the function that a
 // run stores. JavaScript functions are serialized. Commands and Python functions are stored as plain data, so that
-// they do not depend on the acme version.
+// they do not depend on the acme version. Users who cannot read the stored function get its summary.
 
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import type { CommandSpec } from "@acme/calls";
 import type { PickledFunction } from "@acme/protocol";
 import {
+  type CodeVersion,
   codePath,
+  codeSummaryPath,
   FileRecord,
+  isOtherUsers,
   type Move,
+  moveBetween,
   olderCodeHash,
   olderCommandFrames,
   type RunPaths,
   readFrames,
   refOf,
   type StoredRun,
+  writeFrames,
 } from "@acme/runs";
 import {
   codeChanges,
@@ -23,6 +28,7 @@ import {
   decodeValue,
   encodeValue,
   isUnrelatedSetUp,
+  mapTexts,
   packFunction,
   relocate,
   type Snapshot,
@@ -34,6 +40,7 @@ import type { AnyFunction } from "../../graph/task-batch.js";
 import type { PythonFunctionInfo } from "../../python/function-info.js";
 import { getPythonInfo, python, pythonFromText } from "../../python/python-function.js";
 import { namedArgumentsMarker } from "../../python/shell-inputs.js";
+import { type CodeSummary, type StoredData, summarize } from "./code-summary.js";
 import { changedParts, partialCompareWarning } from "./pickled-changes.js";
 import { getLegacyMap } from "./pickled-map.js";
 import { scriptChanges } from "./script-identity.js";
@@ -133,9 +140,14 @@ async function readCode(
   move: Move | undefined,
   version = run.code.at(-1),
 ): Promise<Code & { readonly command?: CommandSpec }> {
-  const { sha256 = "", stored = sha256 } = version ?? {};
-  const rawFrames = readFrames(codePath(paths, stored));
-  const frames = relocate(rawFrames, import.meta.url, move);
+  const rawFrames = readFrames(codePath(paths, storedHash(version)));
+  return decodeCode(relocate(rawFrames, import.meta.url, move));
+}
+
+const storedHash = (version: CodeVersion | undefined): string =>
+  version?.stored ?? version?.sha256 ?? "";
+
+async function decodeCode(frames: Frames): Promise<Code & { readonly command?: CommandSpec }> {
   const legacyFrames = olderCommandFrames(frames);
   // Decode only data, since comparing a map with a stored run must not execute that run's code.
   const data = await decodeData(legacyFrames ?? frames);
@@ -148,43 +160,61 @@ async function readCode(
     : framesToCode(frames);
 }
 
-/** The keyword arguments of a run's Python function; none for any other function. */
-export async function storedKeywords(
-  storedRun: StoredRun,
-): Promise<PythonFunctionInfo["keywords"]> {
-  return (await decodeData((await readCode(storedRun, undefined)).frames))?.keywords ?? {};
+/** Returns the encoded summary of a function. */
+export const encodeSummary = async ({ hash, frames }: Code): Promise<Frames> =>
+  (await encodeValue(summarize(hash, await decodeData(frames)))).frames;
+
+/** Writes the summaries that earlier releases did not. Call it before their functions become private. */
+export async function addSummaries(storedRun: StoredRun): Promise<void> {
+  for (const version of storedRun.run.code) {
+    const path = codeSummaryPath(storedRun.paths, storedHash(version));
+    if (existsSync(path) || isOtherUsers(codePath(storedRun.paths, storedHash(version)))) continue;
+    const code = await readCode(storedRun, undefined, version).catch(() => undefined);
+    if (code !== undefined) await writeFrames(path, await encodeSummary(code));
+  }
 }
+
+async function readSummary({ paths }: StoredRun, version: CodeVersion | undefined) {
+  const frames = readFrames(codeSummaryPath(paths, storedHash(version)));
+  return (await decodeValue(frames, { onlyData: true })) as CodeSummary;
+}
+
+/** Returns the data of a version of the run's function, or its summary if that is all that can be read. */
+const readData = (storedRun: StoredRun, version = storedRun.run.code.at(-1)) =>
+  readCode(storedRun, undefined, version).then(
+    ({ frames }) => decodeData(frames),
+    (): Promise<StoredData> => readSummary(storedRun, version),
+  );
+
+/** The keyword arguments of a run's Python function; none for any other function. */
+export const storedKeywords = async (
+  storedRun: StoredRun,
+): Promise<PythonFunctionInfo["keywords"]> => (await readData(storedRun))?.keywords ?? {};
 
 /** Returns the pickle files that a run's function and inputs need, or undefined if the function is not pickled. */
 export async function storedObjectFiles(
   storedRun: StoredRun,
 ): Promise<readonly string[] | undefined> {
   if (!existsSync(storedRun.paths.objects)) return undefined;
-  return getPickledFunction(await decodeData((await readCode(storedRun, undefined)).frames))?.files;
+  return getPickledFunction(await readData(storedRun))?.files;
 }
 
 /** Returns the run's pickled function, or undefined if it has none or the record is unreadable. */
-export async function readPickledFunction(
+export const readPickledFunction = async (
   storedRun: StoredRun,
-): Promise<PickledFunction | undefined> {
-  const code = await readCode(storedRun, undefined).catch(() => undefined);
-  return code && getPickledFunction(await decodeData(code.frames));
-}
+): Promise<PickledFunction | undefined> =>
+  getPickledFunction(await readData(storedRun).catch(() => undefined));
 
-/** Returns the command of a run, or undefined if it has a function. */
+/** Returns the command of a run, or undefined if it has a function. It may be only a summary, so do not run it. */
 export const storedCommand = async (storedRun: StoredRun): Promise<CommandSpec | undefined> =>
-  (await readCode(storedRun, undefined)).command;
+  (await readData(storedRun))?.command;
 
 /** Returns every command that a run has had. An entry is undefined for a function, or if it cannot be read. */
 export async function storedCommands(storedRun: StoredRun): Promise<(CommandSpec | undefined)[]> {
-  const byFile = new Map(storedRun.run.code.map((one) => [one.stored ?? one.sha256, one]));
-  const reads = [...byFile.values()].map((one) =>
-    readCode(storedRun, undefined, one).catch(() => undefined),
-  );
-  return (await Promise.all(reads)).map((code) => code?.command);
+  const byFile = new Map(storedRun.run.code.map((one) => [storedHash(one), one]));
+  const reads = [...byFile.values()].map((one) => readData(storedRun, one).catch(() => undefined));
+  return (await Promise.all(reads)).map((data) => data?.command);
 }
-
-type StoredData = Partial<PythonFunctionInfo> & { readonly command?: CommandSpec };
 
 async function decodeData(frames: Frames): Promise<StoredData | undefined> {
   try {
@@ -221,9 +251,17 @@ export async function codeDifferences(
       (await pickledChanges(storedCode, code)) ?? codeChanges(storedCode.frames, code.frames);
     return changes.length === 0 ? genericChange : changes;
   } catch {
-    // The old version is unreadable, but the hashes show that the code has changed.
-    return genericChange;
+    return (await matchesSummary(code, storedRun, move).catch(() => false)) ? [] : genericChange;
   }
+}
+
+/** Compares a function with one that cannot be read, by hashing it as if it were in the run's earlier place. */
+async function matchesSummary(code: Code, storedRun: StoredRun, move: Move | undefined) {
+  const { place, code: versions } = storedRun.run;
+  const { hash } = await readSummary(storedRun, versions.at(-1));
+  const moveBack = place && move && moveBetween(move(place.cwd), place.cwd);
+  if (hash === code.hash || moveBack === undefined) return hash === code.hash;
+  return (await decodeCode(mapTexts(code.frames, moveBack))).hash === hash;
 }
 
 /** Describes the changes between two pickled functions. Returns undefined if either is not pickled. */

@@ -7,6 +7,7 @@ import type { RequestedLimit, ResultsPage } from "@acme/protocol/dashboard";
 import {
   FileRecord,
   firstOf,
+  publicCommand,
   readObservations,
   type SessionStart,
   type StoredRun,
@@ -56,26 +57,12 @@ export async function readRunOrigin(storedRun: StoredRun): Promise<ResultsPage["
 
 const distinct = (texts: readonly string[]): string[] => [...new Set(texts)];
 
-/** Flags that take shell commands, which may contain passwords and are therefore hidden. */
-const privateFlags = /^--(?:prologue|then|export)$/;
-
 /** The command as it was typed, without the values of environment variables. */
 export function commandLine([node = "", script = "", ...args]: readonly string[]): string {
   const isAcmeCommand = /(?:^|\/)acme(?:\.js)?$/.test(script);
   if (isAcmeCommand && args[0] === "serve") return "acme_js, from Python";
-  const words = args.map((word, at) => {
-    const [flag = ""] = word.split("=", 1);
-    if (privateFlags.test(args[at - 1] ?? "")) return "…";
-    if (privateFlags.test(flag) && flag !== word) return `${flag}=…`;
-    if (args[at - 1] === "--env") return `${flag}=…`;
-    const redactedWord = word
-      .replace(/^(--env=[^=]*=).*/s, "$1…")
-      // Hide assignments as in `sh -c 'KEY=secret run'`. A word that is only `NAME=value` is a named input
-      // and is kept.
-      .replace(/(?<=[\s'"])([A-Z_][A-Z\d_]+=)\S+/g, "$1…")
-      .replace(/^([A-Z_][A-Z\d_]+=)\S+(?=\s)/, "$1…");
-    return shortenEnd(redactedWord, reportLimits.errorChars);
-  });
+  // The provenance of an earlier release has the private values too.
+  const words = publicCommand(args).map((word) => shortenEnd(word, reportLimits.errorChars));
   const program = isAcmeCommand ? ["acme"] : [node.replace(/.*\//, ""), script];
   return [...program, ...words].filter(Boolean).map(shellQuote).join(" ");
 }

@@ -23,6 +23,7 @@ import {
 import { makeSubfolder } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 import { storeProgram } from "../options/program-state.js";
+import { encodeSummary } from "../rerun/stored-code.js";
 import { storeRequests } from "../rerun/stored-requests.js";
 import { indexRun } from "../status/run-index.js";
 import type { OwnedRun } from "./open-run.js";
@@ -75,7 +76,8 @@ export async function acceptRun(
         storeAttributes({ after, syncsFolder: false }),
         storeProgram(owner, nextRun, files.program, after),
       ];
-      const records = { code, inputs, ...files.texts, files: files.record, followers };
+      const codeSummary = await encodeSummary(code);
+      const records = { code, codeSummary, inputs, ...files.texts, files: files.record, followers };
       await acceptPlan(owner, { before: state.storedRun, next: nextRun, ...records });
       const { restored } = planned.compared.plan;
       await restoreResults(restored, { state, journal, next: nextRun, results });

@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from "node:util";
 import {
   type CallState,
+  closeRecords,
   earlierAttributes,
   isCopied,
   isInContainer,
@@ -28,6 +29,7 @@ import {
 } from "@acme/runs";
 import { cleanUpIfEmpty } from "@acme/runtime/files";
 import { takeOverRun } from "../control/take-over.js";
+import { addSummaries } from "../rerun/stored-code.js";
 import { defaultSizeWarnings } from "./default-sizes.js";
 import { takeReservedOwner } from "./objects-folder.js";
 import {
@@ -84,6 +86,10 @@ export async function openRun(map: MapOnDisk): Promise<OwnedRun> {
     const run = existingRun ?? (packed && newRun(map, packed.inputs));
     if (run === undefined) throw new NoRunError(map.folder, "no longer holds the detached run");
     const storedRun = await knownRun(run, map.folder, isGuest);
+    if (existingRun !== undefined) {
+      await addSummaries(storedRun);
+      await closeRecords(owner, paths);
+    }
     const plannedRun = packed
       ? await openWithNewPlan(map, packed, storedRun)
       : await openWithAcceptedPlan(map, storedRun);

@@ -114,6 +114,9 @@ export const recordPath = ({ records }: RecordsLocation, part: keyof RecordTypes
 export const coordinatorLogPath = ({ records }: RecordsLocation): string =>
   join(records, "coordinator.log");
 
+/** That log is private, since it has the raw output of jobs and shell commands. */
+export const coordinatorLogMode = 0o600;
+
 /** Undefined if there is no such file. */
 export function readJson<T>(path: string): T | undefined {
   const text = readTextNow(path);

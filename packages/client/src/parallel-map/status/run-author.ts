@@ -2,9 +2,11 @@
 // For the process that owns a run, see `run-owner.ts`.
 
 import { execFileSync } from "node:child_process";
+import { accessSync, constants } from "node:fs";
 import { codePath, recordLimits, type StoredRun } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import { tryLstat } from "@acme/runtime/files";
+import { orElse } from "@acme/runtime/values";
 import { askUser, hasTerminal } from "../../ask-user.js";
 import { OtherUsersRunError } from "../errors/map-errors.js";
 import { messageLimits } from "../report/limits.js";
@@ -30,9 +32,14 @@ export function findOtherOwner(files: readonly string[]): string | undefined {
 }
 
 /** Returns the other user, if any, who owns the files that a resume would execute: function, inputs or options. */
-export function findOtherAuthor({ run, paths }: StoredRun): string | undefined {
+export function findOtherAuthor(storedRun: StoredRun): string | undefined {
+  const { run, inputs, provenance, privateSessions } = storedRun.paths;
+  return findOtherOwner([run, latestCodePath(storedRun), inputs, provenance, privateSessions]);
+}
+
+function latestCodePath({ run, paths }: StoredRun): string {
   const { sha256 = "", stored = sha256 } = run.code.at(-1) ?? {};
-  return findOtherOwner([paths.run, codePath(paths, stored), paths.inputs, paths.provenance]);
+  return codePath(paths, stored);
 }
 
 /**
@@ -41,26 +48,42 @@ export function findOtherAuthor({ run, paths }: StoredRun): string | undefined {
  */
 const confirmedRuns = new Set<string>();
 
+interface Consent {
+  readonly trust?: boolean | undefined;
+  readonly interactive?: boolean | undefined;
+  /** The function that is used in place of the stored one. */
+  readonly fn?: unknown;
+}
+
 /**
- * Warns if the run belongs to another user, and asks for confirmation if there is a terminal.
+ * Throws unless the run is this user's, or they agree to execute its code: beforehand, or on a terminal.
  *
  * @throws OtherUsersRunError
  */
 export async function confirmOtherUsersCode(
   storedRun: StoredRun,
-  isInteractive: boolean,
+  { trust = false, interactive = true, fn }: Consent,
 ): Promise<void> {
   const { folder, records } = storedRun.paths;
   const owner = findOtherAuthor(storedRun);
   if (owner === undefined || confirmedRuns.has(`${owner} ${records}`)) return;
+  const ownCopy = "run your own copy of its program or command, with this output folder";
+  if (fn === undefined && !isReadable(latestCodePath(storedRun)))
+    throw new OtherUsersRunError(folder, owner, `only they can read its function; ${ownCopy}`);
+  if (trust) return;
+  if (!interactive || !hasTerminal()) {
+    const reason = `resuming it executes their code; if you trust them, give --trust (trust: true), or else ${ownCopy}`;
+    throw new OtherUsersRunError(folder, owner, reason);
+  }
   standardError.write(
     `acme: WARNING: the run in ${folder} belongs to ${owner}: resuming it executes their code ` +
       "with your permissions\n",
   );
-  if (isInteractive && hasTerminal()) {
-    const text = `acme: execute the code of ${owner}, [y]es or [n]o?`;
-    const answer = await askUser({ text, answers: ["n", "y"], waitMs: messageLimits.answerMs });
-    if (answer === "n") throw new OtherUsersRunError(folder, owner, "it was not resumed");
-  }
+  const text = `acme: execute the code of ${owner}, [y]es or [n]o?`;
+  const answer = await askUser({ text, answers: ["n", "y"], waitMs: messageLimits.answerMs });
+  if (answer !== "y") throw new OtherUsersRunError(folder, owner, "it was not resumed");
   confirmedRuns.add(`${owner} ${records}`);
 }
+
+const isReadable = (path: string): boolean =>
+  orElse(() => accessSync(path, constants.R_OK) === undefined, false);

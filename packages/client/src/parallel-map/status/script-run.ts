@@ -1,6 +1,6 @@
 // In a run of `acme sbatch`, users know a call by its index in `--array`, and not by its number. This file reads
 // those indices, and the command that started a run, from the run folder. No stored code is executed.
-import { findRun, type StoredRun, sessionsIn, taskIdAt, type WhichRun } from "@acme/runs";
+import { findRun, fullSessions, type StoredRun, taskIdAt, type WhichRun } from "@acme/runs";
 import { getArrayIndices } from "../report/call-names.js";
 import { restoreInputs } from "../rerun/restore-run.js";
 import { storedCommand } from "../rerun/stored-code.js";
@@ -30,6 +30,6 @@ export async function scriptCalls(folder: string, which: WhichRun = {}) {
 export async function firstCommand(folder: string) {
   const storedRun = await findRun(folder).catch(() => undefined);
   if (storedRun === undefined) return undefined;
-  const [firstSession] = await sessionsIn(storedRun.paths.provenance);
+  const [firstSession] = await fullSessions(storedRun.paths);
   return { name: storedRun.run.function, words: (firstSession?.command ?? []).map(String) };
 }
