@@ -220,7 +220,7 @@ export class MapComputation {
     onContainer?.(this.session?.container.path);
     const { folder, name = fileNameOf(fn) } = this.session?.paths ?? {};
     const log = logPath({ logfile, folder, name });
-    if (log !== undefined) this.printer.log = new LogFile(log, options);
+    if (log !== undefined) this.printer.log = new LogFile(log, this.definition.options);
     showWarnings(this.ending);
     const codeWarnings = this.session?.codeWarnings ?? checkAmbiguities(this.definition);
     for (const text of codeWarnings) this.printer.warnOfResults(text);
