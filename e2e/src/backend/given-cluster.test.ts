@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type BroadcastValue, openBackend } from "@acme/acme";
 import { LocalCluster } from "@acme/client";
 import { garbageCollector } from "@acme/comm/garbage-collector";
-import { afterAll, expect, it, onTestFinished, vi } from "vitest";
+import { afterAll, expect, it } from "vitest";
 import { temporaryFolder } from "../map/fixtures/map-site.js";
 
 const cluster = await LocalCluster.start({ nWorkers: 3 });
@@ -72,9 +72,7 @@ it("reruns a failed map each time it is collected or mapped over", async () => {
   expect(await backend.collect(simulated)).toEqual([1, 2, 3]);
 });
 
-it("warns once if the context argument overrides a default parameter", async () => {
-  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
+it("keeps a default in the place of the context, or asks what the parameter is for", async () => {
   await using backend = await openBackend({ spark: cluster });
   const noisy = (x: number, sigma: unknown = 1) => [x, sigma];
   const scaled = (by: number, x: number, settings: unknown = {}) => [by, x, settings];
@@ -84,12 +82,10 @@ it("warns once if the context argument overrides a default parameter", async () 
     (x: number, _call: unknown, sigma = 1) => x * sigma,
     Math.sqrt,
   ];
-  for (const model of [noisy, noisy, scaled.bind(null, 2), ...harmless]) {
-    backend.map<number, unknown>(model, backend.parallelize([1]));
-  }
-  const named = warn.mock.calls.map(([text]) => /to (.*) as "(\w+)"/.exec(`${text}`)?.slice(1));
-  expect(named).toEqual([
-    ["noisy", "sigma"],
-    ["bound scaled", "settings"],
-  ]);
+  const mapped = (model: (x: number, context: never) => unknown) =>
+    backend.map<number, unknown>(model as never, backend.parallelize([2]));
+  for (const model of harmless) mapped(model);
+  expect(await backend.collect(mapped(noisy))).toEqual([[2, 1]]);
+  expect(() => mapped(scaled.bind(null, 2))).toThrow('to bound scaled as "settings"');
+  expect(await backend.collect(mapped((x) => scaled(3, x)))).toEqual([[3, 2, {}]]);
 });

@@ -10,8 +10,8 @@ import {
   ParallelMap,
   type TaskContext,
 } from "@acme/client";
-import { checkOptions, expectKind, wrongArgument } from "@acme/protocol";
-import { defaultedParameter } from "@acme/serialize";
+import { ArgumentError, checkOptions, expectKind, wrongArgument } from "@acme/protocol";
+import { defaultedParameter, parametersOf } from "@acme/serialize";
 import { BroadcastValue, isRegistered, registerValue } from "./broadcast-value.js";
 import { callModel, extractThrown, type ModelJob, toOriginalError } from "./call-model.js";
 import { BackendClosedError, BackendInCallError } from "./errors.js";
@@ -54,7 +54,6 @@ export class Backend {
   readonly #id = randomUUID();
   readonly #seed: number;
   readonly #broadcasts = new Set<WeakRef<BroadcastValue<unknown>>>();
-  readonly #warned = new Set<string>();
   #mapCount = 0;
   #closing: Promise<void> | undefined;
 
@@ -192,29 +191,33 @@ export class Backend {
   #wrapModel<T, R>(model: Model<T, R>): (...args: never[]) => unknown {
     // Python functions run on Python workers, which have no task context.
     if ("with" in model) return model;
-    this.#warnOfDefaultParam(model);
+    const takesContext = wantsContext(model);
     const broadcasts: string[] = [];
     for (const reference of this.#broadcasts) {
       const broadcast = reference.deref();
       if (broadcast === undefined || !isRegistered(broadcast)) this.#broadcasts.delete(reference);
       else broadcasts.push(broadcast.name);
     }
-    const job: ModelJob = { model, backend: this.#id, broadcasts };
+    const job: ModelJob = { model, backend: this.#id, broadcasts, takesContext };
     return Object.defineProperty(callModel.bind(null, job), "name", {
       value: model.name || "anonymous",
     });
   }
+}
 
-  /** Warns about a model like `(x, sigma = 1) => …`, which would receive the context as `sigma` and compute NaN. */
-  #warnOfDefaultParam(model: Model<never, unknown>): void {
-    const name = model.length < 2 ? defaultedParameter(model, 1) : undefined;
-    if (name === undefined || /context|ctx/i.test(name)) return;
-    const message =
-      `backend.map() passes the call's context to ${model.name || "the function"} as "${name}", so ` +
-      `its default is never used. Map (x) => f(x) to keep the default, or name the parameter "context"`;
-    if (!this.#warned.has(message)) process.emitWarning(message, "AcmeWarning");
-    this.#warned.add(message);
-  }
+/**
+ * Returns false for a model like `(x, sigma = 1) => …`, which would compute NaN with the context as `sigma`.
+ *
+ * @throws ArgumentError if another default does not show whether the parameter is for the context
+ */
+function wantsContext(model: Model<never, unknown>): boolean {
+  const name = model.length < 2 ? defaultedParameter(model, 1) : undefined;
+  if (name === undefined || /context|ctx/i.test(name)) return true;
+  if (parametersOf(model)?.[1]?.hasPrimitiveDefault) return false;
+  throw new ArgumentError(
+    `backend.map() would pass the call's context to ${model.name || "the function"} as "${name}", in place ` +
+      `of its default. Map (x) => f(x) to keep the default, or name the parameter "context"`,
+  );
 }
 
 const seedRange = 2 ** 32;

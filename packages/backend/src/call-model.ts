@@ -14,6 +14,8 @@ export interface ModelJob {
   readonly broadcasts: readonly string[];
   /** Id of the backend that broadcast the values. */
   readonly backend: string;
+  /** False if the second parameter keeps its default. */
+  readonly takesContext: boolean;
 }
 
 /** The field in which a call returns its error as a value. An error thrown by a task would lose its class. */
@@ -30,7 +32,7 @@ export async function callModel(job: ModelJob, item: unknown): Promise<unknown> 
   const context = getTaskContext();
   recordCall(context.taskId, job.model.name);
   try {
-    return await job.model(item as never, context);
+    return await job.model(item as never, (job.takesContext ? context : undefined) as TaskContext);
   } catch (error) {
     // The call has asked to be rescheduled on another worker.
     if (isAcmeError(error, "RESCHEDULE")) throw error;
