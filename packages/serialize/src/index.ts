@@ -67,6 +67,7 @@ export type { JoinedModules } from "./modules/joined-modules.js";
 export { applySetUp } from "./set-up/apply-set-up.js";
 export { findSetUp } from "./set-up/find-set-up.js";
 export { isUnrelatedSetUp } from "./set-up/repeated-imports.js";
+export { findTaskSetUp } from "./set-up/task-set-up.js";
 export {
   FunctionShipError,
   type FunctionWarning,

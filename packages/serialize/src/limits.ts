@@ -45,6 +45,8 @@ export const serializeLimits = {
   snapshotFunctions: 1_000,
   /** The number of cached packings of functions without captures. */
   packedCode: 1000,
+  /** The size up to which a module's collection is compared by its content, before each task that uses it. */
+  comparedMembers: 200,
   /**
    * A function is inspected on each of its first `fullExaminations` sends. After that, it is inspected only
    * once per `examinedMs`, provided that its captured variables cannot be reassigned.

@@ -6,6 +6,7 @@ import {
   encodeItems,
   encodeTemplate,
   type FunctionWarning,
+  findTaskSetUp,
   item,
   Snapshot,
   type StoredModules,
@@ -45,6 +46,17 @@ interface TemplateAttempt {
 /** Packs calls of a JavaScript function. */
 export function packCalls(calls: CallsToPack, context: PackContext): Promise<PackedCalls> {
   return context.packFunction?.(calls, context) ?? packWhenKeysKnown(calls, context, packOnce);
+}
+
+/** Like {@link packCalls}, but adds the program's set-up unless the caller has a snapshot, as a map does. */
+export function packWithSetUp(calls: CallsToPack, context: PackContext): Promise<PackedCalls> {
+  const args = [...(calls.callArgs[0] ?? []), ...calls.shared];
+  const steps = context.snapshot === undefined ? findTaskSetUp(calls.fn, args) : [];
+  if (steps.length === 0) return packCalls(calls, context);
+  const snapshot = new Snapshot((value) => value instanceof RemoteValue);
+  const copied = snapshot.take({ calls, steps });
+  snapshot.setUp = copied.steps;
+  return packCalls(copied.calls, { ...context, snapshot });
 }
 
 /**

@@ -1,7 +1,7 @@
 // A registry of packers for functions that need special serialization or checks. `python()` and `command()`
 // register the functions that they create.
 
-import { type Pack, packCalls } from "./pack.js";
+import { type Pack, packWithSetUp } from "./pack.js";
 import type { AnyFunction } from "./task-batch.js";
 
 /** How the calls of one function are sent. */
@@ -23,7 +23,7 @@ export interface MapCalls {
   readonly argumentsOf: ((index: number) => readonly unknown[]) | undefined;
 }
 
-const defaultPacker: Packer = { pack: packCalls };
+const defaultPacker: Packer = { pack: packWithSetUp };
 const packers = new WeakMap<object, Packer>();
 
 export function registerPacker(fn: object, packer: Packer): void {

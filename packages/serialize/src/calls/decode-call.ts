@@ -50,7 +50,7 @@ interface Layout {
   setUp: readonly Uint8Array[] | undefined;
   /**
    * Identifies the steps that repeat the sending program's set-up here (see ../set-up), which are separate from
-   * `setUp`. Empty if a map has no such steps, and undefined if the call is not part of a map.
+   * `setUp`. Empty if a map has no such steps, and undefined if a future has none.
    */
   readonly stepsKey: string | undefined;
   /** Whether those steps have yet to run. */
@@ -138,7 +138,7 @@ function readLayout(frames: readonly Uint8Array[]): Layout {
       recipe: buildRecipe(argumentFrames),
       fn: undefined,
       setUp: isMap ? setUp : undefined,
-      stepsKey: isMap ? String(stepsKey) : undefined,
+      stepsKey: isMap || stepsKey !== "" ? String(stepsKey) : undefined,
       needsSteps: stepsKey !== "",
     };
     layouts.set(header, layout);

@@ -192,6 +192,19 @@ class ChangeSearch {
   }
 }
 
+/** Whether a function assigns a module's variable, in that module or in the one from which it is imported. */
+export function isReassigned(
+  name: string,
+  { url, around }: Pick<LocatedFunction, "url" | "around">,
+): boolean {
+  const [program] = around;
+  const binding = findBinding(around, name);
+  if (program?.type !== "Program" || binding === undefined) return false;
+  const record = importRecord(name, binding, url);
+  const origin = record === undefined ? { program, name } : declaringModule(record);
+  return origin !== undefined && assignedByFunctions(origin.program).has(origin.name);
+}
+
 /** Returns the module that declares an imported name, if it is one of the user's files. */
 function declaringModule({ specifier, path: [name, ...restOfPath] }: ImportRecord) {
   const path = filePath(specifier);

@@ -48,14 +48,18 @@ import { keyOf, mutators, runsAtOnce, type Use, usesIn } from "./uses.js";
  * snapshot.setUp = snapshot.take(findSetUp(fn, args));
  * ```
  */
-export function findSetUp(fn: object, args: readonly unknown[]): readonly SetUpStep[] | undefined {
+export function findSetUp(
+  fn: object,
+  args: readonly unknown[],
+  { isTask = false } = {},
+): readonly SetUpStep[] | undefined {
   const received = receivedSetUps.get(fn);
   if (received !== undefined) return received;
   try {
     const frames = process.versions.bun ? [] : programFrames();
     if (frames.length === 0) return appliedSteps().length > 0 ? appliedSteps() : undefined;
     const reach = new Reach([fn, ...args], new Set(frames.map(({ url }) => url)));
-    assertNoLostChanges(fn, reach, frames);
+    assertNoLostChanges(fn, reach, frames, isTask);
     assertNoEarlyConstants(reach);
     const site = JSON.stringify([
       frames.map(({ url, offset }) => url + offset),

@@ -10,7 +10,13 @@ import type { ProgramFrame } from "./program-statements.js";
 import type { Reach, ReachedUse } from "./reach.js";
 import { chainOf, isDiscarded, mutators, type Use, usesIn } from "./uses.js";
 
-export function assertNoLostChanges(fn: object, reach: Reach, frames: readonly ProgramFrame[]) {
+/** @param isTask - whether the function is that of a future, which may keep a state per worker in its module */
+export function assertNoLostChanges(
+  fn: object,
+  reach: Reach,
+  frames: readonly ProgramFrame[],
+  isTask: boolean,
+) {
   for (const uses of reach.uses.values()) {
     for (const write of uses.filter(isWrite)) {
       const { level } = write.variable;
@@ -21,7 +27,8 @@ export function assertNoLostChanges(fn: object, reach: Reach, frames: readonly P
       const { node, text } = write.code;
       if (isFunction(node) && node.params.length === 0 && looksLikeGenerator(text)) continue;
       const related = uses.filter((use) => overlaps(use, write));
-      if (level !== "this" && isCarriedOver(write, related))
+      const isWorkerState = isTask && level === "module" && reach.files.has(write.code.url);
+      if (level !== "this" && !isWorkerState && isCarriedOver(write, related))
         throw lostError(write, "and later calls use its value");
       if (!isCache(write, related) && isReadAfterMap(write, reach, frames))
         throw lostError(write, "which the program reads after the map");
@@ -40,7 +47,7 @@ const lostError = ({ root, code: { location } }: ReachedUse, reason: string) =>
 const collectionMethodOf = (use: ReachedUse): string | undefined =>
   use.kind === "call" && !use.cut && isCollection(use.values.at(-2)) ? use.path.at(-1) : undefined;
 
-const isWrite = (use: ReachedUse): boolean =>
+export const isWrite = (use: ReachedUse): boolean =>
   use.kind === "write" || mutators.test(collectionMethodOf(use) ?? "");
 
 /** The path of the value that a write changes. For `a.list.push(x)` it is `list`. */
@@ -166,6 +173,9 @@ function writesSharedMemory(fn: object, reach: Reach, write: ReachedUse): boolea
   const { variable, code, values, node } = write;
   if (node.type === "CallExpression" && chainOf(node.callee)?.root === "Atomics") return true;
   if (variable.level === "parameter")
-    return write.cut === "key" && code === reach.functions.get(fn);
+    return (
+      (write.cut === "key" || /^\d+$/.test(write.path.at(-1) ?? "")) &&
+      code === reach.functions.get(fn)
+    );
   return values.some((one) => ArrayBuffer.isView(one) && one.buffer instanceof SharedArrayBuffer);
 }
