@@ -120,6 +120,21 @@ describe.concurrent("the job of acme sbatch --parsable", () => {
     expect(await one.merged()).toEqual(["afterany: old", "afternotok: old"]);
   });
 
+  it("also checks a repeat without --parsable, and updates it", async () => {
+    const one = await pipeline("acme sbatch");
+    await one.folder.run(
+      "seq 3 > numbers; acme sbatch --wait array.sh; sed -i 's/sleep 3; seq 3/sleep 10; seq 4 6/' prepare.sh",
+    );
+    const repeat = (options: string) =>
+      one.folder.attempt(
+        `acme sbatch --wait ${options} -d afterok:$(sbatch --parsable prepare.sh) array.sh`,
+      );
+    expect((await repeat("")).stderr).toMatch(/checks the kept results, has not succeeded/);
+    await one.folder.run("seq 3 > numbers");
+    await repeat("--update");
+    expect(await one.folder.run("cat part*")).toEqual(["4", "5", "6"]);
+  });
+
   it.for([
     ["nothing", "", "1 2 3"],
     ["one index", "fail2", "1 5 3"],

@@ -57,7 +57,7 @@ export class NoQueueError extends AcmeError {
   }
 }
 
-/** SLURM has refused the job that `acme sbatch --parsable` would print. */
+/** SLURM has refused the job that `acme sbatch --parsable` would print, or that checks results after a dependency. */
 export class OutcomeJobError extends AcmeError {
   readonly code = "OUTCOME_JOB_REFUSED";
   /** What sbatch said. */
@@ -65,8 +65,8 @@ export class OutcomeJobError extends AcmeError {
 
   constructor(stderr: string, cause: unknown) {
     super(
-      `nothing was submitted, because the job that stands for the run under --parsable was refused: ` +
-        `${stderr}. Without --parsable, start the next step after --wait, or with --then`,
+      "nothing was submitted, because the job that stands for the run under --parsable, or checks its results " +
+        `after --dependency, was refused: ${stderr}. Without those options, start each step after --wait, or with --then`,
       { cause },
     );
     this.complaint = stderr;

@@ -7,7 +7,8 @@
 // - The run's processes keep its dependency current. If it still starts too early, it requeues itself.
 // - It exits with 0 only if the run has recorded that the submission succeeded.
 // - An earlier pipeline step may outdate the results that the submission keeps. The job checks them last.
-//   If they are outdated, it fails, or with `--update` runs the command once more.
+//   If they are outdated, it fails, or with `--update` runs the command once more. For this check, the job is also
+//   submitted without `--parsable`.
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -28,6 +29,7 @@ import { print } from "./sbatch-messages.js";
 import {
   cancelJob,
   errorOutputOf,
+  queryJob,
   runSlurmCommand,
   submitJob,
   updateJob,
@@ -80,11 +82,10 @@ export async function submitOutcomeJob(
     ],
     ...(dependency ? [`--dependency=${dependency}`] : []),
   ];
-  return submitJob([...fixedFlags, ...options, ...endMailOptions(directives)], script).catch(
-    (error: unknown) => {
-      throw new OutcomeJobError(errorOutputOf(error), error);
-    },
-  );
+  const mailOptions = directives.has("parsable") ? endMailOptions(directives) : [];
+  return submitJob([...fixedFlags, ...options, ...mailOptions], script).catch((error: unknown) => {
+    throw new OutcomeJobError(errorOutputOf(error), error);
+  });
 }
 
 /**
@@ -101,6 +102,19 @@ export async function releaseOutcomeJob(job: string, isQuiet = false): Promise<v
           `even if the run does: ${errorOutputOf(error)}`,
       ),
   );
+}
+
+/** Waits for the job to end. Returns a message unless it has succeeded. */
+export async function awaitOutcomeJob(job: string): Promise<string | undefined> {
+  const { outcomePollMs, outcomeWaitMs } = sbatchLimits;
+  for (let silentMs = 0; silentMs < outcomeWaitMs; await sleep(outcomePollMs)) {
+    const state = await queryJob(job, "%T %r");
+    silentMs = state === undefined ? silentMs + outcomePollMs : 0;
+    if (state?.startsWith("COMPLETED")) return undefined;
+    if (/^(?:FAILED|CANCELLED|TIMEOUT|OUT_OF|DEADLINE|\w+_FAIL)|NeverSatisfied/.test(state ?? ""))
+      return `job ${job}, which checks the kept results, has not succeeded (${state})`;
+  }
+  return `SLURM does not say how job ${job}, which checks the kept results, has ended`;
 }
 
 export async function cancelOutcomeJob(job: string): Promise<void> {

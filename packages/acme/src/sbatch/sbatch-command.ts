@@ -3,10 +3,11 @@
 // If the run is still active, the command is stored instead, and runs again once the run has ended.
 import { exec } from "node:child_process";
 import { randomInt } from "node:crypto";
-import { basename, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { json } from "node:stream/consumers";
 import { promisify } from "node:util";
 import {
+  AmbiguityError,
   acceptsWaitingSubmissions,
   type BatchScript,
   batchCommand,
@@ -33,6 +34,7 @@ import {
 } from "./index-plan.js";
 import { beginMailCommand, endMailCommand, type MailJob, needsMailJob } from "./mail.js";
 import {
+  awaitOutcomeJob,
   cancelOutcomeJob,
   outcomeJobFlag,
   releaseOutcomeJob,
@@ -44,7 +46,6 @@ import { deferredRefusalText, doubtText, refusalText } from "./refusal-text.js";
 import { hasSeveralClusters, localOptions, slurmOptions } from "./resources.js";
 import { shortestName } from "./run-folders.js";
 import {
-  dependencyWarning,
   disturbanceLines,
   dryRunLines,
   firstRunWarnings,
@@ -57,7 +58,7 @@ import {
   upToDateText,
 } from "./sbatch-messages.js";
 import { type SbatchFlags, splitArguments } from "./sbatch-words.js";
-import { jobPerCallReason } from "./script-habits.js";
+import { findDifferences, jobPerCallReason } from "./script-habits.js";
 import { findSmallJob, type SmallJob } from "./small-jobs.js";
 import { defaultFolder, describeScript, type Submission } from "./submission.js";
 
@@ -117,6 +118,8 @@ class SbatchCommand {
   readonly #name: string;
   readonly #jobPerCallReason: string | undefined;
   #smallJob: SmallJob | undefined;
+  /** The outcome job, if it compares the kept results after an earlier step. */
+  #checkingJob: string | undefined;
 
   constructor(commandLine: CommandLine) {
     const script = commandLine.waited && Buffer.from(commandLine.waited.script, "base64");
@@ -143,8 +146,12 @@ class SbatchCommand {
       mayGetMoreTime: flags.maxWalltime !== undefined,
       earlier: storedRun?.script,
     });
+    const differences = findDifferences(submission.text, submission.code, submission.directives);
+    // A run that an earlier release began with this script may be finished.
+    if (differences.length > 0 && script.identity !== storedRun?.script?.identity)
+      throw new AmbiguityError(differences);
     const options = toDetachOptions(submission, flags, this.#folder);
-    const warnings = storedRun === undefined ? firstRunWarnings(submission) : [];
+    const warnings = storedRun === undefined ? firstRunWarnings(submission) : differences;
     for (const text of [...warnings, ...thenWarning(flags.then)]) print(`WARNING: ${text}`);
     const mustWaitForRun =
       storedRun !== undefined &&
@@ -158,9 +165,14 @@ class SbatchCommand {
 
   /** @returns the exit code, which depends on this command's indices, and not on later submissions */
   async #wait({ hasCalls, mayBeRefused, unfinished }: ActiveSubmission): Promise<number> {
+    const checkFailure = this.#checkingJob && (await awaitOutcomeJob(this.#checkingJob));
     const { detached } = await waitForRun(resolve(this.#folder));
     const unfinishedStates = await unfinished();
     if (unfinishedStates.length === 0 && detached?.state !== "died") {
+      if (checkFailure) {
+        print(`${checkFailure}; see ${join(this.#folder, ".acme/coordinator.log")}`);
+        return 1;
+      }
       if (hasCalls) this.#print(`the submitted indices of ${this.#name} are done`);
       return 0;
     }
@@ -236,7 +248,6 @@ class SbatchCommand {
     storedRun: StoredRun,
   ): Promise<ActiveSubmission | undefined> {
     const { update, redo, dryRun, local, then } = this.#flags;
-    const { directives } = this.#submission;
     // The indices that have failed while this command waited belong to another command.
     const isOnly = this.#flags.only === true || this.#commandLine.waited !== undefined;
     const { pmap, resume, plan, states, removed } = await this.#plan(script, options, {
@@ -270,9 +281,6 @@ class SbatchCommand {
       keepsResults,
       update: update ? this.#toWaitingSubmission(true) : undefined,
     };
-    if (keepsResults && directives.has("dependency")) {
-      for (const text of dependencyWarning(directives.has("parsable"))) print(`WARNING: ${text}`);
-    }
     const [run, outcomeJob] = await this.#withOutcomeJob(work, (outcomeJob) =>
       pmap.detach({ ...detachOptions, script: { outcomeJob, only } }),
     );
@@ -371,14 +379,18 @@ class SbatchCommand {
     };
   }
 
-  /** Submits the job of `--parsable` around another submission, and prints it or else the run folder. */
+  /** Submits the outcome job, if one is needed, around another submission. Prints it or the run folder. */
   async #withOutcomeJob<T>(
     work: SubmittedWork & { readonly isHeld?: boolean },
     submit: (outcomeJob: string | undefined) => Promise<T>,
   ) {
     const { waited } = this.#commandLine;
     const folder = resolve(this.#folder);
-    const isNew = waited === undefined && this.#submission.directives.has("parsable");
+    const { directives } = this.#submission;
+    const isParsable = directives.has("parsable");
+    // Only a job can compare the kept results after the job that this submission depends on.
+    const checks = work.keepsResults && directives.has("dependency") && !this.#flags.local;
+    const isNew = waited === undefined && (isParsable || checks);
     const newJob = isNew
       ? await submitOutcomeJob(this.#submission, folder, work, await this.#findSmallJob())
       : undefined;
@@ -389,7 +401,8 @@ class SbatchCommand {
     });
     // A waiting command releases its job when it runs. Starting before that would cost the job a requeue.
     if (newJob !== undefined && !work.isHeld) await releaseOutcomeJob(newJob);
-    process.stdout.write(`${job ?? folder}\n`);
+    if (checks) this.#checkingJob = newJob;
+    process.stdout.write(`${(isParsable && job) || folder}\n`);
     return [result, job] as const;
   }
 

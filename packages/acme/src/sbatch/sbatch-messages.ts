@@ -15,7 +15,6 @@ import { indicesName, pluralize, shellQuote, spellingFor } from "@acme/runtime/t
 import { sbatchLimits } from "../limits.js";
 import type { IndexState } from "./index-plan.js";
 import { createOptionParser } from "./sbatch-options.js";
-import { jobUsageWarnings } from "./script-habits.js";
 import type { Submission } from "./submission.js";
 
 export const print = (text: string): void => void process.stderr.write(`acme: ${text}\n`);
@@ -49,15 +48,6 @@ export interface SubmissionSummary {
   /** Why each index gets a job of its own, if it does. */
   readonly jobPerCallReason: string | undefined;
   readonly outcomeJob: string | undefined;
-}
-
-/** For a submission with `--dependency` that keeps results, whose inputs the earlier job may still change. */
-export function dependencyWarning(isParsable: boolean): string[] {
-  if (isParsable) return [];
-  return [
-    "results are kept even if the job of --dependency changes their inputs: repeat this after that job, or " +
-      "give --parsable, whose job checks them",
-  ];
 }
 
 const withAction = (states: readonly IndexState[], wanted: IndexState["action"]) =>
@@ -100,8 +90,8 @@ export function submittedText(summary: SubmissionSummary): string {
 }
 
 export function upToDateText(
-  { name, states, removed }: SubmissionSummary,
-  { array, dependsOnRange }: Submission,
+  { name, states, removed, outcomeJob }: SubmissionSummary,
+  { array, dependsOnRange, directives }: Submission,
 ): string {
   const kept = withAction(states, "kept");
   const { id, index } = kept.find(({ isInRange }) => isInRange) as IndexState;
@@ -109,6 +99,9 @@ export function upToDateText(
   const verb = kept.length === 1 ? "has" : "have";
   return [
     `nothing was submitted: ${formatIndices(kept)} of ${name} ${verb} succeeded before`,
+    ...(outcomeJob !== undefined && directives.has("dependency")
+      ? [`job ${outcomeJob} checks the results after the job of --dependency`]
+      : []),
     ...earlierIndicesNotes(states),
     ...removedNotes(removed),
     `to compute index ${index} again, add ${only}--redo ${id}`,
@@ -137,14 +130,13 @@ export function disturbanceLines(
 }
 
 /** Returns warnings about likely mistakes in a script or its command line. They are shown only for a new run. */
-export function firstRunWarnings({ text, code, directives, args }: Submission): string[] {
+export function firstRunWarnings({ text, directives, args }: Submission): string[] {
   const misplaced = args.filter((arg) =>
     createOptionParser().options.some(({ long }) => long === arg),
   );
   const warnings = misplaced.map(
     (arg) => `${arg} goes to the script: acme's options belong before its name`,
   );
-  warnings.push(...jobUsageWarnings(code, directives));
   const maskingCommand = findMaskingCommand(text);
   if (maskingCommand !== undefined) {
     warnings.push(
@@ -154,9 +146,6 @@ export function firstRunWarnings({ text, code, directives, args }: Submission): 
   }
   if (directives.has("comment"))
     warnings.push("--comment is not passed on: acme recognizes its jobs by their comment");
-  if (/^#(?:PBS|BSUB)\s/m.test(text) && !directives.has("ignore-pbs")) {
-    warnings.push("#PBS and #BSUB lines are not read: write them as #SBATCH lines");
-  }
   return warnings;
 }
 

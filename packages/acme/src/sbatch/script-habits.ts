@@ -1,5 +1,5 @@
 // A batch script may assume that it has a job to itself, but acme runs many calls in one job. This file searches
-// the script for such assumptions, to give each call its own job, refuse the script or warn the user. It uses
+// the script for such assumptions, to give each call its own job or to refuse the script. It uses
 // patterns and no shell parser, because the text includes helper scripts in other languages.
 import { MapUsageError } from "../errors.js";
 import type { Directives } from "./directives.js";
@@ -51,15 +51,31 @@ export function rejectArrayCommands(code: string): void {
   );
 }
 
-/** Returns warnings about code that would get a wrong answer from SLURM, or give it a wrong job. */
-export function jobUsageWarnings(code: string, directives: Directives): string[] {
-  const warnings: string[] = [];
+/** Describes what would silently work differently than under sbatch, each with its remedy. */
+export function findDifferences(text: string, code: string, directives: Directives): string[] {
+  const reasons: string[] = [];
+  if (/^#(?:PBS|BSUB)[ \t]+-/m.test(text) && !directives.has("ignore-pbs")) {
+    reasons.push(
+      "sbatch reads the script's #PBS or #BSUB lines, but acme does not: write them as #SBATCH lines and " +
+        "remove them, or give --ignore-pbs if they are only for another system",
+    );
+  }
+  const field = "(?:Command|Std(?:Out|Err))";
+  const showsJob = String.raw`\bscontrol\b.*\bshow\W+job`;
+  // Many scripts only log their job, and print a heading such as "Command:" elsewhere.
   const asksForScript =
-    /\bscontrol\b.*\bshow\W+job/.test(code) && /\b(?:Command|Std(?:Out|Err))\b/.test(code);
-  if (asksForScript || /\bsqueue\b.*(?:%\.?\d*o\b|(?:-O|--Format)\W*command)/i.test(code)) {
-    warnings.push(
+    new RegExp(String.raw`${showsJob}(?:.|[\\|]\n)*\b${field}\b`).test(code) ||
+    (new RegExp(showsJob).test(code) &&
+      new RegExp(
+        String.raw`\b${field}=(?![$\w])|(?:grep|awk|sed)\b.*\b${field}\b|\[["']${field}["']\]`,
+      ).test(code));
+  if (
+    asksForScript ||
+    /\bsqueue\b.*(?:%\.?\d*o\b|(?:-O|--Format)\W*(?:command|std(?:out|err)))/i.test(code)
+  ) {
+    reasons.push(
       "the script asks SLURM for its own path or log, but scontrol show job and squeue describe acme's " +
-        "worker (Command=(null)): write the path out, or start from $SLURM_SUBMIT_DIR",
+        "worker (Command=(null)): write the path out instead, or start from $SLURM_SUBMIT_DIR",
     );
   }
   // On the signal, Lightning runs `scontrol requeue` with the array's id and the index, if these are set.
@@ -67,11 +83,11 @@ export function jobUsageWarnings(code: string, directives: Directives): string[]
     (directives.has("signal") && /\b(?:pytorch_)?lightning\b/.test(code)) ||
     (/\brequeue\b/.test(code) && /["']SLURM_ARRAY_JOB_ID/.test(code));
   if (requeues && directives.has("array") && !/\bunset\b.*\bSLURM_ARRAY_JOB_ID/.test(code)) {
-    warnings.push(
+    reasons.push(
       "a program that requeues its job by SLURM_ARRAY_JOB_ID, as PyTorch Lightning does, fails to do so, " +
         "since that names the run and not a job: add unset SLURM_ARRAY_JOB_ID to the script, so that " +
         "it uses SLURM_JOB_ID",
     );
   }
-  return warnings;
+  return reasons;
 }
