@@ -116,6 +116,10 @@ const shared = {
     ...["mne", "networkx", "optuna", "pint", "polars", "scikit-learn", "seaborn", "statsmodels"],
     ...["pydantic-settings", "sympy", "torch", "xarray"],
   ],
+  analyses: [
+    ...["astropy", "cloudpickle", "duckdb", "h5netcdf", "h5py", "matplotlib", "mne", "nilearn"],
+    ...["numba", "pandas", "polars", "scikit-learn", "statsmodels", "xarray"],
+  ],
   containers: ["cloudpickle", "h5py", "numpy"],
   frames: ["cloudpickle", "h5py", "polars", "scikit-learn", "statsmodels"],
   spark: ["pyspark"],

@@ -139,7 +139,7 @@ function uncheckedRefusal({ map, plan, storedRun }: RefusalFacts): Error | undef
   return new ArgumentError(
     `${pluralize(plan.unchecked.length, "result")} in ${storedRun.paths.folder} ` +
       "cannot be checked for changes: not all " +
-      `files of their calls were observed (${firstOf([...plan.gaps], "; ")}), and there are more than ` +
+      `files of their calls were observed (${firstOf([...plan.gaps], "; ") || "they are of an earlier release"}), and there are more than ` +
       `${rerunLimits.snapshotFiles} files that they may have used. Declare their inputs with ${needs}, or give ` +
       `${redoDoubtful} to compute them again, or ${acceptChanges} to keep them`,
   );
