@@ -83,7 +83,9 @@ cat(coef(fit)[["wt"]], "\\n")
       'samtools index "derived/$1.bam"',
       'samtools depth "derived/$1.bam" | wc -l',
     ].join("\n"),
-    each('head -n "$((5 + 3 * ${s#s}))" /usr/share/doc/samtools/examples/toy.sam >"data/$s.sam"'),
+    each(
+      'head -n "$((5 + 3 * $(echo $s | tr -d s)))" /usr/share/doc/samtools/examples/toy.sam >"data/$s.sam"',
+    ),
   ),
 };
 
