@@ -67,7 +67,14 @@ static int is_go(int fd, const ElfW(Ehdr) *head) {
   return memmem(names, sizeof names, ".go.buildinfo", 13) != NULL;
 }
 
-static const char *binary_gap(int fd, const ElfW(Ehdr) *head) {
+static int is_known_as_observed(const char *path) {
+  static const char *const names[] = {OBSERVED_PROGRAMS};
+  for (size_t at = 0; at < COUNT(names); at++)
+    if (strcmp(name_of(path), names[at]) == 0) return 1;
+  return 0;
+}
+
+static const char *binary_gap(int fd, const ElfW(Ehdr) *head, const char *path) {
   if (memcmp(head->e_ident, __ehdr_start.e_ident, EI_VERSION) != 0) return "architecture";
   if (head->e_machine != __ehdr_start.e_machine) return "architecture";
   if (is_go(fd, head)) return "go";
@@ -82,7 +89,13 @@ static const char *binary_gap(int fd, const ElfW(Ehdr) *head) {
   }
   if (loader[0] == 0) return "static";
   if (dynamic == 0 || !is_same_file(loader, loader_path)) return "loader";
-  return needs_sanitizer(fd, head, dynamic) ? "sanitizer" : NULL;
+  if (needs_sanitizer(fd, head, dynamic)) return "sanitizer";
+  if (is_known_as_observed(path)) return NULL;
+  for (long at = 0; at < count && at < head->e_phnum; at++) {
+    int is_code = segments[at].p_type == PT_LOAD && segments[at].p_flags & PF_X;
+    if (is_code && opens_files_itself(fd, &segments[at])) return "kernel";
+  }
+  return NULL;
 }
 
 static const char *program_gap(const char *path, int depth);
@@ -103,7 +116,7 @@ static const char *content_gap(const char *path, int depth) {
   else if (memcmp(start.line, ELFMAG, SELFMAG) == 0) {
     int has_capabilities = syscall(SYS_fgetxattr, fd, "security.capability", NULL, 0L) > 0;
     int is_privileged = has_capabilities || found.st_mode & (S_ISUID | S_ISGID);
-    gap = is_privileged ? "setuid" : binary_gap(fd, &start.head);
+    gap = is_privileged ? "setuid" : binary_gap(fd, &start.head, path);
   }
   syscall(SYS_close, fd);
   if (gap || !STARTS_WITH(start.line, "#!")) return gap;

@@ -39,7 +39,7 @@ static int after_open(const Change *change, int fd, int folder, const char *path
 
 // Python opens the files of its results with this. Returns a descriptor, or the negated error.
 int acme_open_unrecorded(const char *path, int flags) {
-  int fd = syscall(SYS_openat, AT_FDCWD, path, flags | O_CLOEXEC, 0666);
+  int fd = open_at(AT_FDCWD, path, flags | O_CLOEXEC, 0666);
   return fd < 0 ? -errno : fd;
 }
 

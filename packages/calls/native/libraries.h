@@ -27,6 +27,8 @@ static int record_library(struct dl_phdr_info *library, size_t size, void *count
   if (index < loaded.count) return 0;
   loaded.count = index + 1;
   const char *path = library->dlpi_name;
+  // liburing enters the kernel itself, so we cannot see what its rings are used for.
+  if (STARTS_WITH(name_of(path), "liburing")) record_gap("ring", program_invocation_short_name);
   if (library->dlpi_addr == getauxval(AT_BASE)) loader_path = path;
   else if (library->dlpi_addr == (ElfW(Addr))&__ehdr_start) library_path = path;
   else if (index > 0 && is_users_library(path)) record_file('C', AT_FDCWD, path, -1);

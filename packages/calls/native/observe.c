@@ -1,6 +1,6 @@
 // A library for LD_PRELOAD that appends a record to the file $ACME_FILE_RECORDS whenever a program
-// uses a file or a folder. `src/observe` compiles it, which defines LAUNCHERS and RECORD_BYTES, and
-// interprets the records.
+// uses a file or a folder. `src/observe` compiles it, which defines LAUNCHERS, OBSERVED_PROGRAMS
+// and RECORD_BYTES, and interprets the records.
 //
 // A record is three strings that each end in NUL: a head, a path and a second string, which is
 // empty unless stated. Paths are absolute, but may have `.`, `..` and links in them. In a head, `v`
@@ -59,6 +59,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -91,6 +92,8 @@ static void start(void);
 #include "listings.h"
 #include "overwrites.h"
 #include "files.h"
+#include "system-calls.h"
+#include "machine-code.h"
 #include "exec-checks.h"
 #include "libraries.h"
 #include "srun.h"

@@ -82,7 +82,7 @@ static long use_log(uint64_t key, const Note *note) {
   int folder = open_unrecorded(logs_link(link), O_RDONLY | O_DIRECTORY);
   if (folder < 0) return -1;
   int flags = O_CLOEXEC | (note ? O_WRONLY | O_APPEND | O_CREAT : O_RDONLY);
-  int fd = syscall(SYS_openat, folder, hexadecimal(name, key), flags, 0666);
+  int fd = open_at(folder, hexadecimal(name, key), flags, 0666);
   long end = fd >= 0 ? syscall(SYS_lseek, fd, 0L, SEEK_END) : errno == ENOENT ? 0 : -1;
   if (note && fd >= 0) {
     // A write beyond `ulimit -f` would kill the program.
@@ -195,7 +195,7 @@ static Change before_change(ChangeKind kind, int folder, const char *path) {
       S_ISREG(file.st_mode) && file.st_ctim.tv_sec >= since) {
     // An empty file, as most locks are, need not really be opened.
     int flags = (file.st_size ? O_RDONLY : O_PATH) | O_CLOEXEC | O_NONBLOCK;
-    change.fd = syscall(SYS_openat, folder, path, flags);
+    change.fd = open_at(folder, path, flags, 0);
     if (change.fd >= 0 && stat_at(change.fd, "", &file)) note_change(&change, kind, &file, since);
   }
   // The program's own descriptor must get the number that it would have had.
@@ -228,7 +228,7 @@ static void after_writing(const Change *change, int fd, const char *path) {
 
 static void after_replacing(const Change *change, int folder, const char *path) {
   int saved = errno;
-  int fd = is_watched(path) ? syscall(SYS_openat, folder, path, O_PATH | O_NOFOLLOW | O_CLOEXEC) : -1;
+  int fd = is_watched(path) ? open_at(folder, path, O_PATH | O_NOFOLLOW | O_CLOEXEC, 0) : -1;
   after_writing(change, fd, path);
   if (fd >= 0) syscall(SYS_close, fd);
   errno = saved;

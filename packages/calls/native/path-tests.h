@@ -123,56 +123,8 @@ static int record_statx(int result, int folder, const char *path, const Statx *g
   return record_test(result, folder, path, &found);
 }
 
-// Returns the function that `syscall` would have been without us.
-typedef long SystemCall(long number, ...);
-static SystemCall *next_system_call(void);
-
 WRAP(int, statx, (int folder, const char *path, int flags, unsigned mask, Statx *found)) {
   int result = NEXT(statx) ? NEXT(statx)(folder, path, flags, mask, found)
                            : next_system_call()(SYS_statx, folder, path, flags, mask, found);
   return record_statx(result, folder, path, found);
 }
-
-#ifdef WRAP_BY_JUMP
-// Node calls statx by its number.
-static long statx_by_number(long number, int folder, const char *path, int flags, unsigned mask,
-                            Statx *found) {
-  int result = next_system_call()(number, folder, path, flags, mask, found);
-  return record_statx(result, folder, path, found);
-}
-
-WRAP_BY_JUMP(syscall, (long number)) {
-  return number == SYS_statx ? (void *)statx_by_number : (void *)next_system_call();
-}
-
-static long bare_system_call(long number, long a, long b, long c, long d, long e, long f) {
-#ifdef __x86_64__
-  register long r10 __asm__("r10") = d, r8 __asm__("r8") = e, r9 __asm__("r9") = f;
-  long result = number;
-  __asm__ volatile("syscall"
-                   : "+a"(result)
-                   : "D"(a), "S"(b), "d"(c), "r"(r10), "r"(r8), "r"(r9)
-                   : "rcx", "r11", "memory");
-#else
-  register long x8 __asm__("x8") = number, x0 __asm__("x0") = a, x1 __asm__("x1") = b;
-  register long x2 __asm__("x2") = c, x3 __asm__("x3") = d, x4 __asm__("x4") = e;
-  register long x5 __asm__("x5") = f;
-  __asm__ volatile("svc 0"
-                   : "+r"(x0)
-                   : "r"(x8), "r"(x1), "r"(x2), "r"(x3), "r"(x4), "r"(x5)
-                   : "memory");
-  long result = x0;
-#endif
-  if (result >= 0 || result < -4095) return result;
-  errno = -result;
-  return -1;
-}
-
-// Allocators call `syscall` while they set themselves up, and dlsym may allocate. So until our
-// constructors have run, we enter the kernel ourselves.
-static SystemCall *next_system_call(void) {
-  return next_syscall.function ?: (void *)bare_system_call;
-}
-#else
-static SystemCall *next_system_call(void) { return syscall; }
-#endif

@@ -1,8 +1,16 @@
 // The part of observe.c that writes records. It makes bare system calls, because another preloaded
 // library may wrap functions such as fstat, and open files in them.
 
+// Returns the function that `syscall` would have been without us.
+typedef long SystemCall(long number, ...);
+static SystemCall *next_system_call(void);
+
+static int open_at(int folder, const char *path, int flags, mode_t mode) {
+  return next_system_call()(SYS_openat, folder, path, flags, mode);
+}
+
 static int open_unrecorded(const char *path, int flags) {
-  return syscall(SYS_openat, AT_FDCWD, path, flags | O_CLOEXEC | O_NONBLOCK);
+  return open_at(AT_FDCWD, path, flags | O_CLOEXEC | O_NONBLOCK, 0);
 }
 
 static long read_at(int fd, void *into, size_t size, off_t at) {

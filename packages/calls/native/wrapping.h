@@ -24,6 +24,13 @@
 #ifndef SYS_renameat2
 #define SYS_renameat2 NUMBER_OF(316, 357, 347, 276)
 #endif
+#ifndef SYS_openat2
+#define SYS_openat2 437
+#endif
+#ifndef SYS_io_uring_setup
+#define SYS_io_uring_setup 425
+#define SYS_io_uring_enter 426
+#endif
 #ifndef SYS_execveat
 #define SYS_execveat NUMBER_OF(322, 362, 354, 281)
 #endif

@@ -73,6 +73,8 @@ const gapReasons: Readonly<Record<string, string>> = {
   loader: "has its own loader",
   sanitizer: "uses a sanitizer",
   go: "is written in Go",
+  kernel: "opens files without the C library",
+  ring: "may open files through io_uring",
   deepbind: "is loaded with RTLD_DEEPBIND",
   environment: "was started with another environment",
   library: "was started where the library is missing",

@@ -156,6 +156,42 @@ it("always gives Julia a gap", () => {
   expect(observe(["./julia"])).toEqual(["G deepbind julia"]);
 });
 
+describe("a program that calls the kernel itself", () => {
+  const source = fileURLToPath(new URL("./fixtures/own-calls.c", import.meta.url));
+  const compile = (name: string, options: string) =>
+    execFileSync("cc", ["-w", source, "-o", name, ...options.split(" ")], { cwd: folder });
+  const run = (name: string) => script(`./${name} log`).filter((line) => /^[GR]/.test(line));
+
+  const onX64: [string, string, string[]][] = [
+    ["own", "-DRAW_OPEN -O2", ["G kernel ./own"]],
+    ["own", "-DRAW_OPEN -Os -s", ["G kernel ./own"]],
+    ["own", "-DRAW_OPEN -O0", ["G kernel ./own"]],
+    ["own", "-DRAW_OTHER -O2", []],
+    ["uv", "-DRAW_OPEN -O2", []],
+    ["uvfit", "-DRAW_OPEN -O2", ["G kernel ./uvfit"]],
+  ];
+
+  it.each(process.arch === "x64" ? onX64 : [])("%s with %s gives %j", (name, options, expected) => {
+    compile(name, options);
+    expect(run(name)).toEqual(expected);
+  });
+
+  it.for([
+    ["-DBY_NUMBER", ["R ~/log ~/log"]],
+    ["-DRING_OPEN", ["G ring own"]],
+    ["-DRING_POLLED", ["G ring own"]],
+    ["-DRING_EPOLL", []],
+    ["-DBY_NUMBER -Wl,--no-as-needed,-rpath,. -L. -luring", ["G ring own", "R ~/log ~/log"]],
+  ] as const)("through syscall() with %s", ([options, expected]) => {
+    execFileSync("cc", ["plugins/empty.c", "-shared", "-o", "liburing.so"], { cwd: folder });
+    compile("own", options);
+    // Containers often forbid io_uring. The program then opens nothing.
+    const isForbidden = spawnSync("./own", ["log"], { cwd: folder }).status === 2;
+    const found = script("./own log; true").filter((line) => /^[GR]/.test(line));
+    expect(found).toEqual(isForbidden ? [] : expected);
+  });
+});
+
 describe("Python", () => {
   const listings = (...args: string[]) => only("L", observe(["python3", "-B", ...args]));
 

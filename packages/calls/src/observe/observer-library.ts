@@ -10,6 +10,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "
 import { createRequire } from "node:module";
 import { homedir, tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import { observedPrograms } from "@acme/runtime/exemptions";
 import {
   cleanUpSync,
   existsNow,
@@ -52,6 +53,7 @@ const compilerOptions = [
   "-Wl,-z,now",
   `-DRECORD_BYTES=${observerLimits.recordBytes}`,
   `-DLAUNCHERS=${launchers.map((name) => `"${name}"`).join()}`,
+  `-DOBSERVED_PROGRAMS=${observedPrograms.map((name) => `"${name}"`).join()}`,
 ];
 
 export interface ObserverLibrary {

@@ -9,6 +9,7 @@ export {
   isToolState,
 } from "./file-names.js";
 export * as knownFolders from "./folders.js";
+export { observedPrograms } from "./programs.js";
 export {
   gridEngineJob,
   isCredential,
