@@ -74,6 +74,7 @@ test.each([
   ["mkdir /scratch/$SLURM_JOB_ID.$1", false],
   ["dir=$(mktemp -d /scratch/$SLURM_JOB_ID.XXXX)\ncd $dir", false],
   ["fit $1 --tag $SLURM_JOB_ID", false],
+  ["echo $SLURM_JOB_ID >> logs/jobs.txt", false],
 ])("%j stops a map whose calls are not observed: %s", (text, stops) => {
   const [message] = ofScript("job.sh", text, { observe: false });
   expect(message?.endsWith("STOP")).toBe(stops);

@@ -38,8 +38,10 @@ const fallbackPattern = /\$\{\d:?-[^}]*|\$\{\w+:?[-=]"?\$\{?\d/g;
 const argumentPattern = /\$\{?[1-9@*]|\b(?:argv|ARGV|ARGS|commandArgs|add_argument|getopts)\b/;
 /** A word of a message, as opposed to a value that a program prints as its result. */
 const messagePattern = /^\s*\S+[\s(]+f?["']?\[?\p{L}{2,}[\s:]|>&2/u;
-const pathPattern =
-  /\/|\b(?:mkdirs?|makedirs|mkdirSync|cd|touch|open|join|Path)\b|> *[^&]|\.\w{2,4}["'`]/;
+/** What comes before and after a variable in a path, as in `mkdir $ID`, `/tmp/$ID`, `join(tmp, ID)` and `$ID.txt`. */
+const beforePath =
+  /\/\S*$|(?:\b(?:mkdir(?: -p)?|cd|touch) |> *)\S*$|\b(?:mkdirs?|mkdirSync|makedirs|open|join|Path|file\.path)\(.*$/;
+const afterPath = /^\S*(?:\/|\.[a-z]\w{1,3}(?![\w(]))/;
 /** What makes a name differ between the calls of one job. */
 const uniquePattern = /task_?id|mk[ds]?temp|temp(?:orary|file|dir)|\$\$|pid\b|uuid|random/i;
 
@@ -125,14 +127,26 @@ function jobHabits(definition: MapDefinition, texts: readonly CodeText[]): Batch
 /** Whether the job's id, or a variable that is set from it, is in a path that nothing makes unique. */
 function namesSharedFile({ variable, lines, text }: VariableUse): boolean {
   const aliases = lines.flatMap((line) => /(\w+)\s*(?:=|<-)/.exec(line)?.[1] ?? []);
-  const mention = new RegExp(String.raw`\b(?:${[variable, ...aliases].join("|")})\b(?!\s*=)(.*)`);
+  const mention = new RegExp(
+    String.raw`(.*)\b(?:${[variable, ...aliases].join("|")})\b(?!\s*=)(.*)`,
+  );
   const isUnique = (line: string) =>
-    uniquePattern.test(line) || /^\S*(?:\$\{?\w|\{\w|["'] *\+)/.test(mention.exec(line)?.[1] ?? "");
+    uniquePattern.test(line) || /^\S*(?:\$\{?\w|\{\w|["'] *\+)/.test(mention.exec(line)?.[2] ?? "");
+  const isInPath = (line: string) => {
+    const [, before, after = ""] = mention.exec(line) ?? [];
+    return (
+      before !== undefined &&
+      (variable.endsWith("DIR") || beforePath.test(before) || afterPath.test(after))
+    );
+  };
   if (lines.every(isUnique)) return false;
   return text
     .split("\n")
-    .filter((line) => mention.test(line) && !commentLine.test(line) && !printingLine.test(line))
-    .some((line) => (pathPattern.test(line) || variable.endsWith("DIR")) && !isUnique(line));
+    .filter((line) => [variable, ...aliases].some((name) => line.includes(name)))
+    .some(
+      (line) =>
+        !commentLine.test(line) && !printingLine.test(line) && isInPath(line) && !isUnique(line),
+    );
 }
 
 function codeTexts({ fn, cwd = process.cwd() }: MapDefinition, files: CodeFiles): CodeText[] {
