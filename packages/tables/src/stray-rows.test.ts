@@ -33,6 +33,7 @@ it.each([
   ["id;n|a;0,5|b;1,25|Summe;1,75", "4 a total"],
   ["id,dose|-,[mg]|a,10|b,20|Total,30", "2 a row of units, 5 a total"],
   ["id,dose|code,mg/kg|a,10|b,20", "2 a row of units"],
+  ["id,dose|,-|a,10|b,20", "2 a row of units"],
   ["id,dose|,tablets|1,10|2,20", "2 a row of units"],
   ["id,a,b|Name,Body weight,Height|s,70,180", "2 a row of units"],
   [`${table}|#c,5,x|d,6,x`, "4 a comment"],

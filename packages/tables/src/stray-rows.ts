@@ -86,7 +86,9 @@ function unitRows(rows: readonly Line[]): readonly Line[] {
     const labels = words.filter((cell) => !isMissingText(cell) && !setting.test(cell));
     const hasNoId = /^(?:[-–]*|units?)$/i.test(cells[0] ?? "");
     return (
-      labels.some((cell) => hasNoId || unit.test(cell) || bracketedUnit.test(cell)) ||
+      (hasNoId &&
+        cells.some((cell, at) => numeric[at] && !isMissingText(cell) && !setting.test(cell))) ||
+      labels.some((cell) => unit.test(cell) || bracketedUnit.test(cell)) ||
       new Set(labels).size > 1
     );
   });
