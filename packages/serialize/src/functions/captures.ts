@@ -25,7 +25,12 @@ import type { FunctionShipError } from "../ship-error.js";
 import { type ImportRecord, shippedNames } from "../values/document.js";
 import type { FreeVariables } from "./free-variables.js";
 import { importRecord } from "./imports.js";
-import { isTooLarge, recreationInitializer, setUpStatements } from "./recreated-constants.js";
+import {
+  assertUnchanged,
+  isTooLarge,
+  recreationInitializer,
+  setUpStatements,
+} from "./recreated-constants.js";
 
 /** A captured variable and its current value. */
 export interface CapturedValue {
@@ -183,6 +188,7 @@ function captureValue(
   const initialiser = isConstant ? recreationInitializer(value, binding) : undefined;
   if (initialiser !== undefined) {
     const statements = isTooLarge(value) ? setUpStatements(name, initialiser, query) : [];
+    assertUnchanged(name, initialiser, query);
     captures.recreated.push({ name, initialiser, statements });
     return;
   }

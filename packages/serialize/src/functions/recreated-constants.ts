@@ -10,9 +10,15 @@ import {
   type ReachedFunction,
   unsendableError,
 } from "../inspect/located-function.js";
-import { type AnyNode, childrenOf, type Declaration } from "../inspect/syntax.js";
+import {
+  type AnyNode,
+  assignmentTarget,
+  childrenOf,
+  type Declaration,
+  findBinding,
+} from "../inspect/syntax.js";
 import { serializeLimits } from "../limits.js";
-import { chainOf } from "../set-up/uses.js";
+import { chainOf, usesIn } from "../set-up/uses.js";
 import { importedName, perWorkerFactory } from "./function-options.js";
 
 /** Values that were found to hold too many functions. */
@@ -77,6 +83,40 @@ function hasTooManyFunctions(root: object): boolean {
     }
   }
   return false;
+}
+
+/** @throws if the program later assigns a property of the constant, or a variable that its initialiser reads */
+export function assertUnchanged(
+  name: string,
+  initialiser: AnyNode,
+  reached: ReachedFunction,
+): void {
+  const { around, script } = reached.located;
+  const block = around.findLast(
+    ({ start, end }) => start <= initialiser.start && initialiser.end <= end,
+  );
+  if (block === undefined) return;
+  const uses = usesIn(block);
+  const isInside = ({ start, end }: AnyNode) =>
+    initialiser.start <= start && end <= initialiser.end;
+  const inputs = new Set(uses.flatMap(({ node, root }) => (isInside(node) ? root : [])));
+  const change = uses.find(
+    ({ kind, node, root, path, ancestors }) =>
+      kind === "write" &&
+      node.start > initialiser.end &&
+      (path.length === 0 ? inputs.has(root) : root === name) &&
+      // An inner variable may have the same name.
+      findBinding(ancestors.slice(1), root) === undefined,
+  );
+  if (change === undefined) return;
+  const textOf = ({ start, end }: AnyNode) => script.source.slice(start, end).replace(/\s+/g, " ");
+  throw unsendableError(
+    reached,
+    "SET_UP_LEFT_BEHIND",
+    `it uses '${name}', which workers make again by ${textOf(initialiser)}, but the program ` +
+      `assigns ${textOf(assignmentTarget(change.node) ?? change.node)} afterwards`,
+    "make and change it in a module of its own and import it, or do so inside of the function",
+  );
 }
 
 /**

@@ -141,6 +141,8 @@ test("unserializable values are rejected with a code and a path", async () => {
     proxyFunction: "PROXY",
     size: "CAPTURE_SIZE",
     byReference: "NOT_IMPORTABLE",
+    madeFromChanged: "SET_UP_LEFT_BEHIND",
+    madeAndChanged: "SET_UP_LEFT_BEHIND",
     warnAssign: ["value", "ASSIGNS_CAPTURE"],
     warnGlobal: ["value", "USER_GLOBAL"],
     ownGlobal: ["value"],
@@ -150,5 +152,5 @@ test("unserializable values are rejected with a code and a path", async () => {
   expect(answers.socket?.path?.slice(1)).toEqual(["captured variable 'config'", ".nested[0].pool"]);
   expect(answers.socket?.message).toMatch(/live Socket object.*reached through.*what to do/s);
   expect(answers.liveThis?.path?.slice(1)).toEqual(["its 'this'", ".socket"]);
-  expect(answers.unresolved?.location).toMatch(/refusals\.mjs:36:35$/);
+  expect(answers.unresolved?.location).toMatch(/refusals\.mjs:37:35$/);
 });
