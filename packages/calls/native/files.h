@@ -20,7 +20,14 @@ static int record_open(int fd, int folder, const char *path, int flags) {
   return fd;
 }
 
+static void announce_open(int folder, const char *path, int flags) {
+  if (flags & (O_PATH | O_DIRECTORY)) return;
+  if (appends(flags) && !(flags & (O_TRUNC | O_EXCL))) announce('A', folder, path, 0, NULL);
+  else if (writes(flags) || flags & O_CREAT) announce('W', folder, path, 0, NULL);
+}
+
 static Change before_open(int folder, const char *path, int flags) {
+  announce_open(folder, path, flags);
   int empties = (flags & (O_TRUNC | O_EXCL | O_PATH)) == O_TRUNC;
   return empties ? before_change(EMPTIES, folder, path) : (Change){.fd = -1};
 }
@@ -58,6 +65,8 @@ static int stream_flags(const char *mode) {
 
 static int record_change(int result, char kind, int folder, const char *path) {
   forget_python_tests();
+  // The name of a temporary file is known only now.
+  if (result > 0) announce(kind, folder, path, 0, NULL);
   if (result >= 0) record_file(kind, folder, path, -1);
   return result;
 }
@@ -75,6 +84,7 @@ static int record_move(int result, int from_folder, const char *from, int folder
 }
 
 #define MOVING(call, from_folder, from, folder, to)              \
+  announce('M', folder, to, from_folder, from);                  \
   Change source = before_change(MOVES, from_folder, from);       \
   Change target = before_change(REPLACES, folder, to);           \
   int result = record_move(call, from_folder, from, folder, to); \
@@ -184,16 +194,20 @@ WRAP(int, unlinkat, (int folder, const char *path, int flags)) {
   REMOVING(NEXT(unlinkat)(folder, path, flags), folder, path);
 }
 WRAP(int, symlink, (const char *target, const char *path)) {
+  announce('W', AT_FDCWD, path, 0, NULL);
   return record_change(NEXT(symlink)(target, path), 'W', AT_FDCWD, path);
 }
 WRAP(int, symlinkat, (const char *target, int folder, const char *path)) {
+  announce('W', folder, path, 0, NULL);
   return record_change(NEXT(symlinkat)(target, folder, path), 'W', folder, path);
 }
 WRAP(int, link, (const char *from, const char *to)) {
+  announce('W', AT_FDCWD, to, 0, NULL);
   int result = record_change(NEXT(link)(from, to), 'R', AT_FDCWD, from);
   return record_change(result, 'W', AT_FDCWD, to);
 }
 WRAP(int, linkat, (int a, const char *from, int b, const char *to, int flags)) {
+  announce('W', b, to, 0, NULL);
   int result = record_change(NEXT(linkat)(a, from, b, to, flags), 'R', a, from);
   return record_change(result, 'W', b, to);
 }

@@ -86,6 +86,7 @@ static void start(void);
 // Each part uses only those before it.
 #include "wrapping.h"
 #include "records.h"
+#include "trail.h"
 #include "python-imports.h"
 #include "path-tests.h"
 #include "links.h"
@@ -116,6 +117,7 @@ static void start(void) {
   loading_pid = syscall(SYS_getpid);
   const char *path = value_of(environ, RECORDS), *asked = value_of(environ, "ACME_CHECK_PROGRAM=");
   if (path && strlen(path) < sizeof records_path) strcpy(records_path, path);
+  set_task_id(value_of(environ, "ACME_TASK_ID="));
   // A server through which Python reads other runs writes its own records, of the kind O.
   if (value_of(environ, "ACME_RUN_READS=")) is_stopped = 1;
   // MemorySanitizer would take the results of our system calls for uninitialized memory.

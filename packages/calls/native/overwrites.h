@@ -34,12 +34,6 @@ static char *hexadecimal(char *into, uint64_t number) {
   return into;
 }
 
-static int ends_with(const char *text, const char *end) {
-  return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
-}
-
-static char *logs_link(char *into) { return strcat(strcpy(into, records_path), ".logs"); }
-
 // Returns the age limit in seconds, or 0 if this path has no log.
 static long logged_since(const char *path) {
   if (!is_watched(path) || is_srun || strstr(path, "__pycache__/")) return 0;

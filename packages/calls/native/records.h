@@ -122,12 +122,15 @@ static int store(int fd, const Record *record) {
   return syscall(SYS_write, fd, record->bytes, record->length) == (long)record->length;
 }
 
+static void after_recording(const Record *record);
+
 static void append(const Record *record) {
   if (is_srun && !strchr("WAG", record->bytes[0])) return;
   int is_whole = record->length <= sizeof record->bytes;
   int fd = is_whole ? open_unrecorded(records_path, O_RDWR | O_APPEND) : -1;
   if (fd < 0 || !store(fd, record)) syscall(SYS_fchmodat, AT_FDCWD, records_path, 0700);
   if (fd >= 0) syscall(SYS_close, fd);
+  if (is_whole) after_recording(record);
 }
 
 static int is_recording(void) { return records_path[0] != 0 && !is_stopped; }

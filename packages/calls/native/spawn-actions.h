@@ -49,6 +49,7 @@ static void record_actions(const posix_spawn_file_actions_t *actions, const char
     has_moved |= action->kind == ACTION_CHDIR || action->kind == ACTION_FCHDIR;
     if (action->kind != ACTION_OPEN) continue;
     int flags = action->flags, is_output = writes(flags) || appends(flags) || flags & O_CREAT;
+    if (moment == BEFORE_SPAWN && !has_moved) announce_open(AT_FDCWD, action->path, flags);
     if (moment != (is_output ? AFTER_SPAWN : BEFORE_SPAWN)) continue;
     // O_PATH neither waits for a pipe, nor drops the program's locks when it is closed.
     int fd = open_unrecorded(action->path, O_PATH);

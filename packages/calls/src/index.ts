@@ -73,6 +73,7 @@ export { type ContextRules, CurrentCall } from "./map/current-call.js";
 export { ScriptWatch, type SubmittedScripts } from "./map/edited-scripts.js";
 export type { SentProgram } from "./map/enter-program.js";
 export { hashFile } from "./map/hash-file.js";
+export { linesOfKilledCalls } from "./map/killed-calls.js";
 export { returnResults } from "./map/make-calls.js";
 export { missedUsageIn } from "./map/missed-usage.js";
 export type { WatchRules } from "./map/session-watch.js";

@@ -211,4 +211,6 @@ export const runningRecordLimits = Object.freeze({
   /** Evaluating the records may take `allowedMs` plus `allowedShare` of a call's time. */
   allowedMs: 500,
   allowedShare: 0.02,
+  /** In a longer trail, reads are written only along with the next change. `native/trail.h` has the same limit. */
+  eagerTrailChars: 256 * 1024,
 });

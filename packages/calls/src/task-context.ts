@@ -164,6 +164,9 @@ export interface CallRecords {
   readonly project?: readonly string[] | undefined;
   /** The files to which a program that is still running prints. */
   readonly logs?: readonly string[] | undefined;
+  /** The name of the process's record file, and the trails that these records make needless. */
+  readonly name?: string | undefined;
+  readonly trails?: readonly string[] | undefined;
 }
 
 /** @internal What a Python process has used since its last answer. All paths are absolute. */
@@ -204,6 +207,8 @@ export interface CallFiles {
   /** Whether programs are to run with the preloaded library. */
   readonly preloads: boolean;
   readonly overwriteLogs: OverwriteLogs;
+  /** Call it before a program of the call is started. */
+  beforeProgram(): void;
   /** @param logs - the files that the worker has written for the program */
   observeProgram(records: CallRecords, logs: readonly string[]): void;
   /**

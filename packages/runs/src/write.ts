@@ -9,6 +9,7 @@ export {
   isRead,
   isValueDependency,
   keyOf,
+  moveDependency,
   privateStateMark,
   type ValueKind,
 } from "./core/dependency.js";

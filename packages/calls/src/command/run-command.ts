@@ -81,8 +81,10 @@ async function runToEnd(
   const guard = GroupGuard.acquire();
   const { folder, stdin } = call;
   const observation =
-    context.files && new ObservedStart({ ...command, folder }, context.files.preloads);
+    context.files &&
+    new ObservedStart({ ...command, folder, callId: context.taskId }, context.files.preloads);
   observation?.linkLogs(context.files?.overwriteLogs);
+  context.files?.beforeProgram();
   const logs = () => script?.logPaths ?? [call.log ?? []].flat();
   let unfollow: (() => void) | undefined;
   try {

@@ -17,6 +17,7 @@ import { staleOutputsUsed } from "./call-outputs.js";
 import { commandLine, filesNamedBy } from "./call-paths.js";
 import { ProcessWatch } from "./process-watch.js";
 import { isNewSession, type SessionWatch, sessionWatch, type WatchRules } from "./session-watch.js";
+import { trailsOf } from "./trails.js";
 import { type ActivitySoFar, UnfinishedAttempt } from "./unfinished-attempt.js";
 
 const pythonProcesses = new WeakMap<object, ProcessWatch>();
@@ -52,6 +53,7 @@ export class TaskWatch {
     this.#session = sessionWatch(rules);
     // A coordinator that hands over to another deletes the logs.
     this.#session.overwriteLogs.makeFolder();
+    trailsOf(this.#session).beginTask();
   }
 
   /** @param callArgs - the call's arguments that are not shared with other calls */
@@ -82,7 +84,7 @@ export class TaskWatch {
 
   /** Writes the collected observations. Results may be published once this has resolved. */
   flush(): Promise<void> {
-    return this.#session.flush();
+    return trailsOf(this.#session).removeAfter(this.#session.flush());
   }
 
   /** Records the start of the calls that have joined a batch. @throws errors of the file system */
@@ -144,7 +146,8 @@ export class CallWatch implements CallFiles {
   }
 
   follow(pid: number | undefined, read: () => CallRecords): () => void {
-    if (this.#attempt !== undefined) this.unfinished.start(this.#recorder);
+    const process = this.#recorder ? executor?.process : this.#python;
+    if (this.#attempt !== undefined) this.unfinished.start(this.#recorder, process);
     return this.unfinished.follow(pid, read);
   }
 
@@ -198,7 +201,7 @@ export class CallWatch implements CallFiles {
     }
     this.#attempt = { startMs: Date.now(), named };
     if (this.#recorder === undefined || executor === undefined) return;
-    this.unfinished.start(this.#recorder);
+    this.unfinished.start(this.#recorder, executor.process);
     const text = this.#recorder.takeOutside();
     if (text !== "")
       this.#recordImport(
@@ -216,8 +219,13 @@ export class CallWatch implements CallFiles {
       this.#session.record({ state: "untouched", i: this.#call.id, revision });
   }
 
+  beforeProgram(): void {
+    this.#unfinished?.beforeProgram();
+  }
+
   observeProgram(records: CallRecords, logs: readonly string[]): void {
     if (this.#attempt === undefined) return;
+    this.unfinished.addRecords(records);
     if (this.#session.rules.command === undefined) {
       this.#programRecords.push(records);
       return;
@@ -248,7 +256,10 @@ export class CallWatch implements CallFiles {
     if (files.isImport) {
       process.persistent.addImport(files.unrecorded ?? []);
       if (activity !== undefined) this.#recordImport(process, activity);
+      trailsOf(session).remove(files.records.trails ?? []);
+      trailsOf(session).addPython(process, files.records.name);
     } else if (this.#attempt !== undefined) {
+      if (files.records.trails?.length) this.unfinished.addRecords(files.records);
       // Running out of memory starts the call again, in another process.
       const isRestarted = this.#attempt.process !== undefined;
       if (isRestarted) this.#lines.record(this.#attempt, "failed", undefined);

@@ -76,6 +76,10 @@ export class ProcessWatch {
     if (variables.size + software.size + executed.size + loaded.length > 0) this.#changeCount += 1;
   }
 
+  get variables(): ReadonlySet<string> {
+    return this.#common.variables;
+  }
+
   hasRead(variable: string): boolean {
     return this.#common.variables.has(variable);
   }

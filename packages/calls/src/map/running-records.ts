@@ -1,9 +1,8 @@
-// A call may be killed at any moment, and the run must still know which call made the files that it leaves, such as
-// a checkpoint. So `RunningRecords` polls the file accesses of a running call, and passes them to a `write`
-// callback when there are new ones. It limits the time spent on this, and skips quick calls.
+// `RunningRecords` polls the file accesses of a running call, and passes them to a `write` callback when there are
+// new ones. It limits the time spent on this, and skips quick calls. `trails.ts` covers the time between two polls.
 import { orElse } from "@acme/runtime/values";
 import { runningRecordLimits } from "../limits.js";
-import { type NodeRecorder, unrecorded } from "../observe/node-records.js";
+import { type NodeRecorder, type RecordListener, unrecorded } from "../observe/node-records.js";
 import type { CallRecords } from "../task-context.js";
 
 /** The records of one process of a call, as last read. */
@@ -29,12 +28,14 @@ export class RunningRecords {
   }
 
   /** Does nothing if it has started. @param recorder - present if the call is a JavaScript function */
-  start(recorder: NodeRecorder | undefined): void {
+  start(recorder: NodeRecorder | undefined, listener: RecordListener): void {
     if (this.#timer !== undefined) return;
     this.#startMs = Date.now();
     this.#recorder = recorder;
     this.#timer = setInterval(() => this.#writeIfDue(), runningRecordLimits.tickMs).unref();
-    recorder?.onRecord(() => {
+    recorder?.onRecord((record, isAhead) => {
+      listener(record, isAhead);
+      if (isAhead) return;
       this.#hasUnwritten = true;
       this.#writeIfDue();
     });

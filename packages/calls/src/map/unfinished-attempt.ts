@@ -13,6 +13,7 @@ import type { CallRecords } from "../task-context.js";
 import type { ProcessWatch } from "./process-watch.js";
 import { RunningRecords } from "./running-records.js";
 import type { SessionWatch } from "./session-watch.js";
+import { FunctionTrail, trailsOf } from "./trails.js";
 
 export interface ActivitySoFar {
   readonly activity: FileActivity;
@@ -46,6 +47,9 @@ export class UnfinishedAttempt {
   readonly #records: RunningRecords;
   #listener: Listener | undefined;
   #name: string | undefined;
+  #trail: FunctionTrail | undefined;
+  /** The trails of its processes that have answered or ended. */
+  readonly #trails: string[] = [];
 
   constructor(
     session: SessionWatch,
@@ -61,12 +65,32 @@ export class UnfinishedAttempt {
     });
   }
 
-  start(recorder: NodeRecorder | undefined): void {
-    this.#records.start(recorder);
+  /** @param process - the one that runs the call, unless that is a program */
+  start(recorder: NodeRecorder | undefined, process: ProcessWatch | undefined): void {
+    const trails = trailsOf(this.#session);
+    if (process !== undefined && recorder === undefined) trails.describePython(process);
+    if (process !== undefined && recorder !== undefined) {
+      const recordsSoFar = () => recorder.peekCall();
+      this.#trail ??= new FunctionTrail(trails, { id: this.#id, process, recordsSoFar });
+    }
+    this.#records.start(recorder, (record, isAhead) => this.#trail?.note(record, isAhead));
+  }
+
+  /** The files of a program may come to hold what the function that starts it has read. */
+  beforeProgram(): void {
+    this.#trail?.extend();
+  }
+
+  /** Takes the records of a process that has answered or ended. They will be part of the attempt's line. */
+  addRecords({ text, trails = [] }: CallRecords): void {
+    this.#trails.push(...trails);
+    this.#trail?.extend(text);
   }
 
   stop(): void {
     this.#records.stop();
+    const own = this.#trail?.name;
+    trailsOf(this.#session).release(own === undefined ? this.#trails : [...this.#trails, own]);
   }
 
   /** Reports the call's processes and files to the listener, and records without the usual initial delay. */

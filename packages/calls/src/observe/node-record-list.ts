@@ -54,11 +54,14 @@ export class RecordList {
     this.#lastMarks.set(mark.path, text);
   }
 
-  #append({ kind, path, version, second }: NodeRecord): void {
-    this.text += `${kind}${version ? versionText(version) : ""}\0${path}\0${second}\0`;
+  #append(record: NodeRecord): void {
+    this.text += recordText(record);
     if (this.text.length > this.#maxChars) this.text += "G records\0node\0\0";
   }
 }
+
+export const recordText = ({ kind, path, version, second = "" }: NodeRecord): string =>
+  `${kind}${version ? versionText(version) : ""}\0${path}\0${second}\0`;
 
 const versionText = ({ size, mtimeMs, ino, ctimeMs, dev }: Version): string =>
   ` ${size} ${timeText(mtimeMs)} ${ino} ${timeText(ctimeMs)} ${dev}`;

@@ -4,6 +4,7 @@
 import { nodeObserverLimits } from "../limits.js";
 import type { Caller } from "./node-callers.js";
 import { type NodeRecord, RecordList } from "./node-record-list.js";
+import type { RecordListener } from "./node-records.js";
 import type { NodeMarks } from "./overwrites/node-marks.js";
 
 export class Recording {
@@ -16,7 +17,7 @@ export class Recording {
   marks: NodeMarks | undefined;
   /** The files that the operation which is about to run will read. */
   readonly reads: string[] = [];
-  onCallRecord: (() => void) | undefined;
+  onCallRecord: RecordListener | undefined;
   #isInCall = false;
   #call: RecordList | undefined;
   #outside: RecordList | undefined;
@@ -45,7 +46,7 @@ export class Recording {
     const list = this.#list();
     const charsBefore = list.text.length;
     list.add(record);
-    if (this.#isInCall && list.text.length > charsBefore) this.onCallRecord?.();
+    if (this.#isInCall && list.text.length > charsBefore) this.onCallRecord?.(record, false);
   }
 
   get callText(): string {
@@ -67,6 +68,8 @@ export class Recording {
    */
   beginChanges(changes: readonly NodeRecord[]): (hasSucceeded: boolean) => void {
     this.#pending.add(changes);
+    for (const one of this.#isInCall ? changes : [])
+      if (one.kind === "M" || !this.has(one.kind, one.path)) this.onCallRecord?.(one, true);
     return (hasSucceeded) => {
       if (this.#pending.delete(changes) && hasSucceeded) for (const one of changes) this.add(one);
     };

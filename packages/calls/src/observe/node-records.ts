@@ -1,7 +1,11 @@
 // While a JavaScript function runs, hooks record the files, variables and modules that it uses. The code that runs
 // calls reaches these records through `nodeRecorder()`. This file loads none of the hooks (see node-hooks.ts), so
 // executors that run only programs or Python functions pay nothing.
+import type { NodeRecord } from "./node-record-list.js";
 import type { OverwriteLogs } from "./overwrites/overwrite-log.js";
+
+/** A change is passed twice: ahead of the operation, and once that has succeeded. */
+export type RecordListener = (record: NodeRecord, isAhead: boolean) => void;
 
 /**
  * Modules (`C`), packages (`I`) and addons (`G addon`) are recorded only once in an executor. If that
@@ -19,7 +23,7 @@ export interface NodeRecorder {
   /** The records of the running call so far. */
   peekCall(): string;
   /** Sets the function to call after each record of a call. A timer would not run while the call computes. */
-  onRecord(listener: (() => void) | undefined): void;
+  onRecord(listener: RecordListener | undefined): void;
   /** Runs acme's own synchronous work inside a call without recording. */
   unrecorded<T>(work: () => T): T;
   /** Makes the worker run the current task again in a new executor, without counting an attempt or a crash. */

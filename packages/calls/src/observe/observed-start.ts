@@ -16,6 +16,8 @@ interface StartOptions {
   readonly program: string;
   readonly folder: string;
   readonly env: CallRecords["env"];
+  /** The number of the call, unless the process serves several. */
+  readonly callId?: number | undefined;
 }
 
 /** The result of checking a program, which holds until its file changes. */
@@ -86,7 +88,7 @@ export class ObservedStart {
       this.#programRecords =
         records + (realFolder === start.folder ? "" : `J\0${start.folder}\0${realFolder}\0`);
       if (!isObservable) return;
-      this.#file = new RecordFile(library.folder);
+      this.#file = new RecordFile(library.folder, start.callId);
       // Ours comes last, since a sanitizer's library must be first. A map within a call has it already.
       const existingPreload = start.env.LD_PRELOAD ?? "";
       const preload = existingPreload.includes(library.path)
@@ -116,7 +118,12 @@ export class ObservedStart {
 
   /** Ends the observation, and returns its records. */
   close(): CallRecords {
-    return this.#buildRecords(this.#file?.close());
+    return { ...this.#buildRecords(this.#file?.close()), trails: this.endTrails() };
+  }
+
+  /** See {@link RecordFile.endTrails}. */
+  endTrails(of?: number | "all"): string[] {
+    return orElse(() => this.#file?.endTrails(of), undefined) ?? [];
   }
 
   #buildRecords(text = ""): CallRecords {
@@ -126,6 +133,7 @@ export class ObservedStart {
       unavailable,
       env: this.#env,
       startMs: this.#startMs,
+      name: this.#file?.name,
     };
   }
 }

@@ -101,12 +101,20 @@ const incompleteBit = 0o100;
 
 export class RecordFile {
   readonly path: string;
+  /** The start of the names of its trails; see `map/trails.ts`. */
+  readonly name: string;
+  readonly #folder: string;
   #descriptor: number | undefined;
   #logs: OverwriteLogs | undefined;
 
-  /** @throws errors of the file system */
-  constructor(folder: string) {
-    this.path = join(folder, `${process.pid}-${randomUUID()}.records`);
+  /**
+   * @param callId - the number of the call, unless the process serves several
+   * @throws errors of the file system
+   */
+  constructor(folder: string, callId?: number) {
+    this.#folder = folder;
+    this.name = `${process.pid}-${randomUUID()}${callId === undefined ? "" : `.call-${callId}`}`;
+    this.path = join(folder, `${this.name}.records`);
     this.#descriptor = openSync(this.path, "wx+", 0o600);
   }
 
@@ -140,6 +148,20 @@ export class RecordFile {
     }
   }
 
+  /**
+   * Makes the library stop extending trails, and returns their names.
+   *
+   * @param of - the number of a Python call, all of Python's, or by default the program's
+   */
+  endTrails(of?: number | "all"): string[] {
+    const names =
+      of === "all"
+        ? namesInSync(this.#folder).filter((name) => name.startsWith(`${this.name}.python-`))
+        : [of === undefined ? this.name : `${this.name}.python-${of}`];
+    const markerOf = (name: string) => join(this.#folder, name);
+    return names.filter((name) => tryLstat(markerOf(name)) && cleanUpSync(markerOf(name)));
+  }
+
   /** Deletes the file, and returns its records. */
   close(): string {
     const text = this.read();
@@ -153,7 +175,7 @@ export class RecordFile {
 
 export function removeAbandonedRecords(folder: string): void {
   for (const name of namesInSync(folder)) {
-    const pid = /^(\d+)-.*\.records(?:\.logs)?$/.exec(name)?.[1];
+    const pid = /^(\d+)-.*\.(?:records|records\.logs|call-\d+|python-\d+)$/.exec(name)?.[1];
     if (pid === undefined || tryLstat(`/proc/${pid}`) !== undefined) continue;
     // The age protects the files of a worker in a container, whose process ids we cannot see.
     const ageMs = Date.now() - (tryLstat(join(folder, name))?.mtimeMs ?? 0);

@@ -145,7 +145,13 @@ export class ProcessCalls {
   }
 
   reportFiles(context: ProgramContext, isImport: boolean, inputs?: readonly unknown[]): void {
-    const observed = this.collectFiles(isImport);
+    const { records, ...rest } = this.collectFiles(isImport);
+    // A call that has written a file has records, unless its process has crashed. Its trail must then stay.
+    const trails =
+      isImport || records.text !== ""
+        ? this.#observation.endTrails(isImport ? "all" : context.taskId)
+        : undefined;
+    const observed = { ...rest, records: { ...records, trails } };
     const { files: watch } = context;
     const unrecorded = watch && isImport ? this.kept?.reads.takeUnrecorded() : undefined;
     this.kept?.reads.addFiles(observed, this.spec.served, watch !== undefined, inputs);

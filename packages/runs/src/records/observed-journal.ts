@@ -104,8 +104,18 @@ export async function mergeObservations(
   ownerLines: readonly ObservedLine[],
   filesLeft = 0,
 ): Promise<void> {
-  // A worker that is still stopping may add an entry. The next session then deletes the folder.
+  await mergeFiles(owner, observed, ownerLines, filesLeft);
+  // This comes last, since the owner's lines include those from the trails of killed calls in that folder. A worker
+  // that is still stopping may add an entry. The next session then deletes the folder.
   await owner.delete(overwrites).catch(() => undefined);
+}
+
+async function mergeFiles(
+  owner: Ownership,
+  observed: string,
+  ownerLines: readonly ObservedLine[],
+  filesLeft: number,
+): Promise<void> {
   const names = (await namesIn(observed)).filter((name) => name !== mergedFileName).sort();
   if (names.length <= filesLeft && ownerLines.length === 0) return;
   makeSubfolder(observed);

@@ -35,7 +35,7 @@ export interface RunPaths {
   /** The folder of the workers' file observations. `sources` holds the stored copies of the user's modules. */
   readonly observed: string;
   readonly sources: string;
-  /** The folder in which calls note what they overwrite. It exists only during a session. */
+  /** The folder in which calls note what they overwrite, and leave their trails. It exists only during a session. */
   readonly overwrites: string;
   /** The results that updates have replaced. */
   readonly replaced: string;

@@ -2,9 +2,9 @@
 // gathers both sides as the plan's `Evidence`: it loads the run's records, and examines the files that they name.
 // It runs both before and after the calls. This file also matches paths against the `ignore` option.
 
-import { isAbsolute } from "node:path";
+import { isAbsolute, join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { softwareVersion, variableState } from "@acme/calls";
+import { linesOfKilledCalls, softwareVersion, variableState } from "@acme/calls";
 import {
   adoptEarlierResults,
   adoptUnrecorded,
@@ -86,6 +86,8 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
     makeMover(cwd),
     results.size,
   );
+  const killed = killedCalls(request);
+  for (const line of killed) observations.add(line);
   const survey = new FileSurvey(record.table);
   const named = new NamedFiles(map, { survey, observations, code });
   const needed = await named.inspectCallFiles(storedRun, calls);
@@ -118,7 +120,27 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
     missingProducts: named.missingProducts((at) => results.has(taskIdAt(calls, at))),
     shown: (path: string) => displayPath(path, cwd),
   };
-  return { survey, named, needed, settings, evidence, ofMap, unrecorded };
+  return {
+    survey,
+    named,
+    needed,
+    settings,
+    evidence,
+    ofMap,
+    unrecorded: [...killed, ...unrecorded],
+  };
+}
+
+/** The attempts that were killed before their workers could record them. */
+function killedCalls({ map: { cwd }, storedRun: { run, paths }, record }: FilesRequest) {
+  const { lookedMs = 0, machine, sources = [] } = record.watched ?? {};
+  const modules = new Set(sources.map(([path]) => path));
+  const results = [paths.container, join(paths.payload, `${paths.name}_`)];
+  return linesOfKilledCalls({
+    ...{ overwrites: paths.overwrites, cwd, revision: run.revision ?? 0, lookedMs, machine },
+    move: makeMover(cwd)(run.place?.cwd ?? cwd) ?? ((path) => path),
+    isExcluded: (path) => modules.has(path) || results.some((one) => path.startsWith(one)),
+  });
 }
 
 /** Translates the paths of calls that ran in another working directory, unless only the old path exists. */
