@@ -1,5 +1,6 @@
 // Checks file names, header comments, line widths, and text that is specific to one machine or
 // date.
+import { isForeignVariable } from "@acme/runtime/exemptions";
 import { expect, it } from "vitest";
 import { expectNone } from "./offences.js";
 import { listPaths, readSource } from "./repository.js";
@@ -79,4 +80,19 @@ it("no line of code is longer than 120 columns", () => {
       text.split("\n").flatMap((line, i) => (line.length > 120 ? [`${path}:${i + 1}`] : [])),
     );
   expectNone(offences, "These lines are too long:");
+});
+
+it("every variable that acme sets or reads is exempt from change detection", () => {
+  const offences = listPaths()
+    .filter((path) =>
+      /^(?:packages\/[^/]+\/(?:src|texts|native)|python\/src)\/.*\.(?:ts|py|c|h)$/.test(path),
+    )
+    .map(readSource)
+    .filter(({ path, isTest }) => !isTest && !path.includes("/exemptions/"))
+    .flatMap(({ path, text }) =>
+      (text.match(/\bACME_(?!YYYY|\d)[A-Z\d_]*[A-Z\d]\b/g) ?? []).flatMap((name) =>
+        isForeignVariable(name) ? [] : `${path}: ${name}`,
+      ),
+    );
+  expectNone(offences, "Add these to packages/runtime/src/exemptions/variables.ts:");
 });

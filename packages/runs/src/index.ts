@@ -79,7 +79,7 @@ export {
   RunInUseError,
   SerializedFileError,
 } from "./errors.js";
-export { filesInFolder, stampFrom, stampOf, statOf, visibleNames } from "./files/file-stamp.js";
+export { filesInFolder, folderNames, stampFrom, stampOf, statOf } from "./files/file-stamp.js";
 export { frameParts, readFrames, writeFrames } from "./files/frame-files.js";
 export { listenToReads } from "./files/read-listener.js";
 export {

@@ -30,7 +30,7 @@ export type {
 } from "./core/observed-lines.js";
 export { parseRead } from "./core/run-reads.js";
 export { ResultValueError } from "./errors.js";
-export { stampFrom, stampOf, statOf, visibleNames } from "./files/file-stamp.js";
+export { folderNames, stampFrom, stampOf, statOf } from "./files/file-stamp.js";
 export type { ArrayHolder } from "./files/held-parts.js";
 export { appendObserved } from "./files/observed-writer.js";
 export { listenToReads } from "./files/read-listener.js";

@@ -4,7 +4,7 @@
 import { readFileSync, readlinkSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { statOf, type ValueKind, visibleNames } from "@acme/runs/write";
+import { folderNames, statOf, type ValueKind } from "@acme/runs/write";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import type { FileStats } from "./record-file.js";
 import { softwareVersion } from "./software.js";
@@ -42,9 +42,14 @@ export class SeenFolders {
    * @param startMs - when the call began
    * @param listed - the folder's version when the call listed it, if that is known
    */
-  namesIn(folder: string, startMs: number, listed?: FileStats): readonly string[] {
-    return getOrInsert(this.#names, folder, () => {
-      const names = visibleNames(folder);
+  namesIn(
+    folder: string,
+    startMs: number,
+    listed?: FileStats,
+    isHidden = false,
+  ): readonly string[] {
+    return getOrInsert(this.#names, `${isHidden} ${folder}`, () => {
+      const names = folderNames(folder, isHidden);
       const changedMs = statOf(folder)?.mtimeMs ?? 0;
       if (listed ? changedMs === listed.mtimeMs : changedMs < startMs) return names;
       // The call has not seen what has arrived while it ran.

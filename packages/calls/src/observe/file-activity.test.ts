@@ -12,7 +12,8 @@ import { ObservedStart } from "./observed-start.js";
 import { UserFiles } from "./user-files.js";
 
 const inputs = `mkdir -p data/deep; echo a > data/a; echo b > data/b; ln -s data/deep link
-  echo 'true' > fit.sh; cp /bin/true fit; mkdir .cache; echo 1 > .cache/a; echo true > .cache/a.sh
+  echo 'true' > fit.sh; cp /bin/true fit; echo 1 > data/deep/.scan_1.txt
+  mkdir .cache; echo 1 > .cache/a; echo true > .cache/a.sh
   touch -t 202001010000 data/a data/b`;
 
 /**
@@ -84,6 +85,16 @@ describe("fileActivity", () => {
     [
       "test -d data/a/ || test -d data/b/. || test -d data/c/ || true",
       { used: ["path data/a = file", "path data/b = file", "path data/c = absent"] },
+    ],
+    [
+      "ls -A data/deep; cat data/deep/.scan_1.txt",
+      {
+        used: [
+          "file data/deep/.scan_1.txt",
+          "glob data/deep/.*.txt = data/deep/.scan_1.txt",
+          "listing data/deep = ",
+        ],
+      },
     ],
     ["mkdir w; echo w/*", { outputs: ["folder w"] }],
     ["readlink link", { used: ["link link = data/deep"] }],

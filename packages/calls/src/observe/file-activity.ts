@@ -319,12 +319,20 @@ class ActivityBuilder {
   #listingEntries(): Dependency[] {
     const { folders, startMs, userFiles, isExcluded } = this.#rules;
     const counts = (folder: string) => userFiles.has(`${folder}/`) && !isExcluded(`${folder}/`);
-    const namesIn = (folder: string) => folders.namesIn(folder, startMs, this.#listed.get(folder));
+    const namesIn = (folder: string, isHidden = false) =>
+      folders.namesIn(folder, startMs, this.#listed.get(folder), isHidden);
     const globbed = new Set<string>();
     const entries = [...this.#patterns].flatMap((pattern): Dependency[] => {
       if (!counts(dirname(pattern.replace(/[*?[].*/s, "_")))) return [];
       return [
-        ["glob", pattern, expandGlob(pattern, (folder) => globbed.add(folder) && namesIn(folder))],
+        [
+          "glob",
+          pattern,
+          expandGlob(
+            pattern,
+            (folder, isHidden) => globbed.add(folder) && namesIn(folder, isHidden),
+          ),
+        ],
       ];
     });
     for (const folder of new Set([...this.#listed.keys(), ...this.#listedDirectly.keys()])) {
@@ -332,7 +340,21 @@ class ActivityBuilder {
       if (!isForGlob && counts(folder) && !this.#isWrittenByCall(folder))
         entries.push(["listing", folder, namesIn(folder)]);
     }
+    for (const pattern of this.#patternsOfHidden())
+      if (!this.#patterns.has(pattern))
+        entries.push(["glob", pattern, expandGlob(pattern, namesIn)]);
     return entries;
+  }
+
+  /** A listing has no hidden files. If the call has read one there, such as `.scan_2.txt`, those like it count. */
+  #patternsOfHidden(): Set<string> {
+    const patterns = new Set<string>();
+    for (const [path, { read, written }] of this.#listed.size > 0 ? this.#uses.byPath : []) {
+      const [, folder = "", type] = /^(.*)\/\..+(\.\w+)$/.exec(path) ?? [];
+      if (type && read && !written && this.#listed.has(folder) && this.#isData(path))
+        patterns.add(`${escapeGlob(folder)}/.*${type}`);
+    }
+    return patterns;
   }
 
   #measuredEntries(): Dependency[] {

@@ -1,41 +1,15 @@
 // A result may depend on the program's command line or on the time zone, and is then outdated when they change.
 // `hookArguments` and `hookTimeZone` record whether a call's JavaScript code uses them.
+
 import { contextNames } from "@acme/runs/write";
+import { argumentParsers } from "@acme/runtime/exemptions";
 import { type AnyFunction, type HookContext, intercept } from "./node-intercept.js";
 import { keepCloneable } from "./node-variables.js";
 
-/**
- * Packages whose reads of `process.argv` count. Others mostly look for a flag such as `--no-color`, which changes
- * no result.
- */
-const parsers = [
-  ...[
-    "commander",
-    "yargs",
-    "yargs-parser",
-    "meow",
-    "cac",
-    "arg",
-    "args",
-    "argparse",
-    "sade",
-    "citty",
-    "cleye",
-  ],
-  ...[
-    "clipanion",
-    "command-line-args",
-    "nopt",
-    "nconf",
-    "convict",
-    "rc",
-    "config",
-    "docopt",
-    "zx",
-    "@oclif",
-  ],
-];
-const parserPattern = new RegExp(`/node_modules/(?:${parsers.join("|")})/`);
+function isInParser(): boolean {
+  const packages = `${new Error().stack}`.match(/(?<=\/node_modules\/)[^/]+/g) ?? [];
+  return packages.some((name) => argumentParsers.test(name));
+}
 
 export function hookArguments({ recording, findCaller }: HookContext): void {
   const { argv } = process;
@@ -45,8 +19,7 @@ export function hookArguments({ recording, findCaller }: HookContext): void {
       // The first two are Node and the script.
       if (!isRecorded && !recording.isSuspended && name !== "0" && name !== "1") {
         const caller = findCaller(handler.get as AnyFunction);
-        isRecorded =
-          caller === "user" || (caller === "package" && parserPattern.test(`${new Error().stack}`));
+        isRecorded = caller === "user" || (caller === "package" && isInParser());
         if (isRecorded) recording.addPersistent({ kind: "V", path: contextNames.commandLine });
       }
       return Reflect.get(target, name);

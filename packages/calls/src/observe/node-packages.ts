@@ -6,6 +6,7 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
+import { compilers } from "@acme/runtime/exemptions";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { hasReceivedCode } from "@acme/serialize";
 
@@ -35,9 +36,6 @@ export function acmePackageOf(file: string): string | undefined {
   return sibling ? acmeRoot + sibling[0] : undefined;
 }
 
-/** These compile TypeScript, so whatever they read or start is on acme's behalf. */
-const compilers = new Set(["tsx", "esbuild", "get-tsconfig"]);
-
 /** The packages that one executor has loaded. Pass each loaded file to `addFile`, and ask `ownerOf`. */
 export class Packages {
   readonly #onUse: (file: string, name: string) => void;
@@ -57,7 +55,7 @@ export class Packages {
   ownerOf(file: string): Owner {
     const found = this.#packageOf(file);
     if (found === undefined) return "user";
-    if (found.name.startsWith("@acme/") || compilers.has(found.name)) return "acme";
+    if (found.name.startsWith("@acme/") || compilers.includes(found.name)) return "acme";
     return found.isUsers || !this.#acmeNames.has(found.name) ? "package" : "borrowed";
   }
 

@@ -6,13 +6,13 @@
 import {
   type Dependency,
   expandGlob,
+  folderNames,
   isAbsent,
   isFileDependency,
   isUntouched,
   isValueDependency,
   keyOf,
   stampOf,
-  visibleNames,
 } from "@acme/runs/write";
 import { pythonProcessLimits } from "../limits.js";
 import { currentValue } from "./current-state.js";
@@ -72,6 +72,6 @@ function hasChanged(entry: Dependency): boolean {
     return now === undefined ? !isAbsent(entry[2]) : !isUntouched(entry[2], now);
   }
   const [kind, name, names] = entry;
-  const now = kind === "glob" ? expandGlob(name, visibleNames) : visibleNames(name);
+  const now = kind === "glob" ? expandGlob(name, folderNames) : folderNames(name);
   return now.join("\0") !== names.join("\0");
 }

@@ -110,8 +110,8 @@ export interface Today {
   file(path: string): FileVersion;
   /** Adds the hash to an earlier stamp, if it is known. */
   withHash(path: string, stamp: FileStamp): FileStamp;
-  /** The sorted entries of a folder, without hidden ones. Subfolders end in a slash. */
-  names(folder: string): readonly string[];
+  /** The sorted entries of a folder, either the visible or the hidden ones. Subfolders end in a slash. */
+  names(folder: string, isHidden?: boolean): readonly string[];
   /** Undefined if this machine cannot tell, which is no change. */
   value(kind: ValueKind, name: string): string | undefined;
 }

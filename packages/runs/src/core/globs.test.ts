@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { visibleNames } from "../files/file-stamp.js";
+import { folderNames } from "../files/file-stamp.js";
 import { escapeGlob, expandGlob } from "./globs.js";
 
 const root = mkdtempSync(join(tmpdir(), "acme-globs-"));
@@ -22,7 +22,7 @@ for (const name of [
 symlinkSync("../s2", join(root, "odd/linked"));
 
 const expanded = (pattern: string) =>
-  expandGlob(`${escapeGlob(root)}/${pattern}`, visibleNames).map((path) =>
+  expandGlob(`${escapeGlob(root)}/${pattern}`, folderNames).map((path) =>
     path.slice(root.length + 1),
   );
 
@@ -55,9 +55,9 @@ test.each(["*.none", "none", "none/*", "a.txt/*", "a.txt/", "[z-a].txt", "run[1]
   (pattern) => expect([expanded(pattern), ofBash(pattern)]).toEqual([[], []]),
 );
 
-test("a final ** stands for all that is below a folder, and hidden files never match", () => {
+test("a final ** stands for all that is below a folder, and hidden files match only after a dot", () => {
   expect(expanded("s1/**")).toEqual(ofBash("s1/**").filter((path) => path !== "s1/"));
-  expect(expanded(".*.txt")).toEqual([]);
+  expect(expanded(".*.txt")).toEqual([".hidden.txt"]);
 });
 
 test.each(["run[1]/a.txt", "odd/a*b", "odd/a[b"])("the escaped %s matches only itself", (name) => {
@@ -68,7 +68,7 @@ test("lists only the folders in which a pattern has to choose", () => {
   const listed: string[] = [];
   expandGlob(`${escapeGlob(root)}/s1*/deep/*`, (folder) => {
     listed.push(folder.slice(root.length));
-    return visibleNames(folder);
+    return folderNames(folder);
   });
   expect(listed).toEqual(["", "/s1/deep", "/s10/deep"]);
 });

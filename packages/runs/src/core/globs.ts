@@ -37,17 +37,18 @@ function withPrefix(sortedNames: readonly string[], prefix: string): readonly st
 /**
  * Returns the sorted paths that match an absolute pattern. Folders end in a slash.
  *
- * @param namesIn - gives the sorted entries of a folder; it is called for each folder that the pattern lists
+ * @param namesIn - gives the sorted entries of a folder, or its hidden ones; it is called for each folder that the
+ *   pattern lists
  */
 export function expandGlob(
   pattern: string,
-  namesIn: (folder: string) => readonly string[],
+  namesIn: (folder: string, isHidden: boolean) => readonly string[],
 ): string[] {
   const segments = pattern.split("/").filter((one) => one !== "");
   if (segments.at(-1) === "**") segments.push("*");
   const matching = (folder: string, regExp: RegExp, prefix: string) =>
-    withPrefix(namesIn(folder.slice(0, -1) || "/"), prefix).flatMap((name) =>
-      regExp.test(name) ? folder + name : [],
+    withPrefix(namesIn(folder.slice(0, -1) || "/", prefix.startsWith(".")), prefix).flatMap(
+      (name) => (regExp.test(name) ? folder + name : []),
     );
   let paths = ["/"];
   for (const [at, segment] of segments.entries()) {

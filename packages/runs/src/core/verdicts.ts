@@ -140,7 +140,7 @@ export class Verdicts {
       : !!this.#recordOf(subject.revision)?.gap;
   }
 
-  /** Whether `needs` replaces the snapshot. Declared afterwards, it does so only if its files are older than the call. */
+  /** Whether `needs` replaces the snapshot. Added later, it does so only if its files are older than the call. */
   #hasNeeds({ id, revision, endedMs }: Subject): boolean {
     const { table, today } = this.#evidence;
     const needed = this.#map.groupsOf(id).filter(({ kind }) => kind === "needed");

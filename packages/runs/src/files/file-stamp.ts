@@ -30,9 +30,11 @@ export function stampOf(path: string): FileStamp | undefined {
   return fileStats?.isFile() ? stampFrom(path, fileStats) : undefined;
 }
 
-/** The sorted entries of a folder, without hidden ones. Subfolders and links to them end in a slash. */
-export function visibleNames(folder: string): string[] {
-  const entries = orElse(() => entriesIn(folder), []).filter(({ name }) => !isToolState(name));
+/** The sorted entries of a folder, either the visible or the hidden. Subfolders and links to them end in a slash. */
+export function folderNames(folder: string, isHidden = false): string[] {
+  const isWanted = (name: string) =>
+    isHidden ? /^\.(?!acme(?:-|$)|nfs[0-9a-f]+$)/.test(name) : !isToolState(name);
+  const entries = orElse(() => entriesIn(folder), []).filter(({ name }) => isWanted(name));
   const isFolder = (entry: FolderEntry) =>
     entry.isDirectory() ||
     (entry.isSymbolicLink() && statOf(join(folder, entry.name))?.isDirectory());

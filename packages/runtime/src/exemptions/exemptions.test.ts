@@ -1,7 +1,9 @@
 // Every exemption catches a real name, and lets a near miss through. The types demand a case for each entry.
+
 import { describe, expect, test } from "vitest";
 import * as names from "./file-names.js";
 import * as folders from "./folders.js";
+import { argumentParsers } from "./readers.js";
 import * as variables from "./variables.js";
 
 /** Each case has names that are caught, a bar, and near misses. */
@@ -66,7 +68,7 @@ check("logs", names.logs, {
 
 check("texts of the project", names.projectTexts, {
   readme: "README a/README_raw.txt | readmes.csv spreadme.txt",
-  conventional: "LICENSE a/TODO.md | license_plate.jpg todo.csv",
+  conventional: "LICENSE a/todo.md | license_plate.jpg todo.csv",
   notebooks: "a.ipynb | a.ipynb.csv",
   backups: "a.csv~ | a~b.csv",
 });
@@ -131,3 +133,9 @@ test("of /usr/local, only the standard folders are the system's", () => {
   const data = places.filter((place) => siteData.test(`/usr/local/${place}/`));
   expect(data).toEqual(["share/atlases", "freesurfer/subjects"]);
 });
+
+check(
+  "parsers",
+  { argumentParsers },
+  { argumentParsers: "yargs @oclif | supports-color config-chain" },
+);

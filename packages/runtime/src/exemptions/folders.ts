@@ -35,8 +35,10 @@ export const libraryFolders = words(
 );
 
 /** A library's file of settings, as a path below the home folder. This only adds dependencies. */
-export const settingsFile =
-  /^\.(?!cache\/)(?:config\/)?[^/]+\/(?:config\/|stylelib\/)?[^/]*(?:rc|config|\.(?:json|ya?ml|toml|ini|cfg|conf|mkfg|mplstyle))$/;
+export const settingsFile = new RegExp(
+  "^\\.(?!cache/)(?:config/)?[^/]+/(?:config/|stylelib/)?" +
+    "[^/]*(?:rc|config|\\.(?:json|ya?ml|toml|ini|cfg|conf|mkfg|mplstyle))$",
+);
 
 /** Files in the home folder that set up a login or a tool. */
 export const loginFiles = oneOf(

@@ -10,6 +10,7 @@ export {
 } from "./file-names.js";
 export * as knownFolders from "./folders.js";
 export { observedPrograms } from "./programs.js";
+export { argumentParsers, compilers } from "./readers.js";
 export {
   gridEngineJob,
   isCredential,

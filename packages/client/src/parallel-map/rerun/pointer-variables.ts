@@ -1,9 +1,11 @@
 // Finds the variables of the submitting program whose values are paths, through which a library may find its data.
 // `pointers.ts` in the package `runs` decides what their change means.
+
 import { hash } from "node:crypto";
+import { existsSync } from "node:fs";
 import { isAbsolute, resolve } from "node:path";
 import { isUsersVariable } from "@acme/calls";
-import { type Pointers, rerunLimits, statOf, type ValueDependency } from "@acme/runs";
+import { type Pointers, rerunLimits, type ValueDependency } from "@acme/runs";
 import { mayBeCredential } from "@acme/runtime/exemptions";
 import { getOrInsert } from "@acme/runtime/values";
 import { displayPath } from "./call-files.js";
@@ -15,7 +17,7 @@ function pathsIn(value: string, cwd: string): string[] {
   if (value === "" || value.length > rerunLimits.pathChars) return [];
   const parts = value.split(":").filter(Boolean);
   if (parts.every(isAbsolute)) return parts.map((part) => resolve(part));
-  return statOf(resolve(cwd, value)) === undefined ? [] : [resolve(cwd, value)];
+  return existsSync(resolve(cwd, value)) ? [resolve(cwd, value)] : [];
 }
 
 /** @param others - the variables that count in another way */

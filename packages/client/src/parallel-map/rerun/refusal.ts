@@ -136,10 +136,11 @@ export function doubtAdvice(map: Pick<MapInFolder, "options">, gaps: Iterable<st
 function uncheckedRefusal({ map, plan, storedRun }: RefusalFacts): Error | undefined {
   if (plan.unchecked.length === 0 || map.options.resume?.acceptChanges) return undefined;
   const { needs, acceptChanges, redoDoubtful } = spellChoices(map);
+  const gaps = firstOf([...plan.gaps], "; ") || "they are of an earlier release";
   return new ArgumentError(
     `${pluralize(plan.unchecked.length, "result")} in ${storedRun.paths.folder} ` +
       "cannot be checked for changes: not all " +
-      `files of their calls were observed (${firstOf([...plan.gaps], "; ") || "they are of an earlier release"}), and there are more than ` +
+      `files of their calls were observed (${gaps}), and there are more than ` +
       `${rerunLimits.snapshotFiles} files that they may have used. Declare their inputs with ${needs}, or give ` +
       `${redoDoubtful} to compute them again, or ${acceptChanges} to keep them`,
   );

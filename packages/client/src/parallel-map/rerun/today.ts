@@ -7,9 +7,9 @@ import {
   absentFile,
   type FileRecord,
   type FileSurvey,
+  folderNames,
   type RevisionRecord,
   type Today,
-  visibleNames,
 } from "@acme/runs";
 import { tryLstat } from "@acme/runtime/files";
 import { getOrInsert } from "@acme/runtime/values";
@@ -69,7 +69,8 @@ export function lookAtToday(sources: TodaySources): Today {
       return survey.present.get(path) ?? absentFile;
     },
     withHash: (path, stamp) => record.table.withHash(path, stamp),
-    names: (folder) => getOrInsert(names, folder, () => visibleNames(folder)),
+    names: (folder, isHidden = false) =>
+      getOrInsert(names, `${isHidden} ${folder}`, () => folderNames(folder, isHidden)),
     value: (kind, name) => getOrInsert(values, `${kind} ${name}`, () => readValue(kind, name)),
   };
 }

@@ -1,6 +1,7 @@
 // Up to 0.6.0, acme excused more by name: variables such as `HIGH_PASS`, images near an unobserved call, and the files
 // of a function that returns a value. `adoptUnrecorded` completes the records of such revisions with the state that
 // this release first finds. Upgrading acme therefore neither stops a run nor recomputes any result.
+
 import {
   hiddenSettings,
   isFigure,
@@ -17,6 +18,7 @@ import {
   type ValueDependency,
 } from "../../core/dependency.js";
 import { nameOf } from "../../core/file-names.js";
+import { expandGlob } from "../../core/globs.js";
 import type { ObservedLine } from "../../core/observed-lines.js";
 import type { Evidence } from "../../core/plan-types.js";
 import { snapshotOf } from "../../core/snapshots.js";
@@ -27,8 +29,10 @@ import type { FileRecord } from "../file-record.js";
 export const currentRules = 1;
 
 /** The variables that were taken for the job's or the login's by a part of their name. */
-const formerlyForeign =
-  /^_*(?:ACME|PBS|SGE|LSB|OAR|PMI|SSH|XDG|LC|CONDA|MAMBA|MODULES|CUDA|DBUS|TMUX|TERM|JPY|npm|BASH|CE)_|_NUM_THREADS$|^JOB_ID$/;
+const formerlyForeign = new RegExp(
+  "^_*(?:ACME|PBS|SGE|LSB|OAR|PMI|SSH|XDG|LC|CONDA|MAMBA|MODULES|CUDA|DBUS|TMUX|TERM|JPY|npm|BASH|CE)_|" +
+    "^VIRTUAL_ENV|_NUM_THREADS$|^JOB_ID$",
+);
 
 /** @returns the observations to add once a plan is accepted */
 export function adoptUnrecorded(
@@ -36,9 +40,10 @@ export function adoptUnrecorded(
   evidence: Evidence,
 ): ObservedLine[] {
   const older = [...record.revisions.values()].filter(({ rules }) => rules === undefined);
+  const hiddenMatches = older.length === 0 ? [] : globsOfHidden(evidence);
   for (const one of older) {
     const { revision, settings, snapshot } = one;
-    const states = statesOfFormerCredentials(one, evidence);
+    const states = [...statesOfFormerCredentials(one, evidence), ...hiddenMatches];
     if (states.length > 0) record.acceptances = [...record.acceptances, { revision, states }];
     record.revisions.set(revision, {
       ...one,
@@ -68,6 +73,14 @@ function statesOfFormerCredentials(
     const isOtherForm = now !== state && [now, state].includes(credentialState);
     return now && isOtherForm ? [["variable", name, now]] : [];
   });
+}
+
+/** Patterns never matched a hidden file. */
+function globsOfHidden({ observations, today }: Evidence): Dependency[] {
+  const patterns = new Set<string>();
+  for (const [kind, name, state] of observations.entries())
+    if (kind === "glob" && state.length === 0 && name.includes("/.")) patterns.add(name);
+  return Array.from(patterns, (pattern) => ["glob", pattern, expandGlob(pattern, today.names)]);
 }
 
 /** Adds the files that it left out. Those that the last calls may have written can be written again without a doubt. */

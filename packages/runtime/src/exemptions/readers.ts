@@ -1,0 +1,14 @@
+// The JavaScript packages whose accesses are not the call's.
+import { oneOf } from "./exemption.js";
+
+/** These compile TypeScript, so whatever they read or start is on acme's behalf. */
+export const compilers = ["tsx", "esbuild", "get-tsconfig"];
+
+/**
+ * Of all packages, only these use the command line for the program. Others look for a flag such as `--no-color`,
+ * which changes no result.
+ */
+export const argumentParsers = oneOf(
+  "commander yargs yargs-parser meow cac arg args argparse sade citty cleye clipanion command-line-args",
+  "nopt nconf convict rc config docopt zx @oclif",
+);
