@@ -66,7 +66,8 @@ export class OutcomeJobError extends AcmeError {
   constructor(stderr: string, cause: unknown) {
     super(
       "nothing was submitted, because the job that stands for the run under --parsable, or checks its results " +
-        `after --dependency, was refused: ${stderr}. Without those options, start each step after --wait, or with --then`,
+        `after --dependency, was refused: ${stderr}. Without those options, ` +
+        "start each step after --wait, or with --then",
       { cause },
     );
     this.complaint = stderr;

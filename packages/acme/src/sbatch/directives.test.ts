@@ -3,7 +3,6 @@ import { expect, it } from "vitest";
 import { parseArray, parseMib, parseMinutes } from "./directive-values.js";
 import { addEnvironmentOptions, readHeader } from "./directives.js";
 import { rejectUnsupportedDirectives, slurmOptions } from "./resources.js";
-import { jobUsageWarnings } from "./script-habits.js";
 
 const read = (lines: string) => readHeader(`#!/bin/sh\n#SBATCH ${lines}`, "job.sh");
 
@@ -58,18 +57,4 @@ it("takes switches from variables as sbatch does, and leaves the variables set",
   };
   addEnvironmentOptions(Object.freeze(env), directives);
   expect(Object.fromEntries(directives)).toEqual({ exclusive: "", requeue: "" });
-});
-
-it.each([
-  ["-a 1", "scontrol show job $SLURM_JOB_ID | awk -F= '/Command=/{print $2}'", "own path"],
-  ["-a 1", 'squeue -h -j $SLURM_JOB_ID -o "%o"', "own path"],
-  ["-a 1", "scontrol show job $SLURM_JOB_ID", undefined],
-  ["-a 1 --signal=USR1@90", "import lightning.pytorch as pl", "unset SLURM_ARRAY_JOB_ID"],
-  ["-a 1 --signal=USR1@90", "unset SLURM_ARRAY_JOB_ID\nimport pytorch_lightning", undefined],
-  ["--signal=USR1@90", "import pytorch_lightning", undefined],
-  ["-a 1", "import pytorch_lightning", undefined],
-  ["-a 1", 'call(["scontrol", "requeue", os.getenv("SLURM_ARRAY_JOB_ID")])', "requeues"],
-])("warns about what a script asks of SLURM: %s %j", (line, code, warning) => {
-  const expected = warning === undefined ? [] : [expect.stringContaining(warning)];
-  expect(jobUsageWarnings(code, read(line))).toEqual(expected);
 });

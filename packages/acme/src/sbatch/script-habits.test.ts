@@ -14,6 +14,7 @@ it.each([
   ["me=$(scontrol show job $SLURM_JOB_ID \\\n  | grep StdOut)", "own path"],
   ['info=$(scontrol show job $SLURM_JOB_ID)\necho "$info" | grep Command', "own path"],
   ["me=$(squeue -h -j $SLURM_JOB_ID -o %o)", "own path"],
+  ['#SBATCH -a 1\ncall(["scontrol", "requeue", os.getenv("SLURM_ARRAY_JOB_ID")])', "requeues"],
   [lightning, "unset SLURM_ARRAY_JOB_ID"],
 ])("refuses %j", (text, remedy) => {
   expect(differencesOf(text)).toEqual([expect.stringContaining(remedy)]);
@@ -24,6 +25,8 @@ it.each([
   "#PBS version of this script: job.pbs\nfit",
   'scontrol show job $SLURM_JOB_ID\necho "Command: fit"\nfit',
   "squeue -h -j $SLURM_JOB_ID -o %L",
+  lightning.replace("-a 1-3", ""),
+  lightning.replace("--signal=USR1@90", ""),
   lightning.replace("python", "unset SLURM_ARRAY_JOB_ID\npython"),
 ])("accepts %j", (text) => {
   expect(differencesOf(text)).toEqual([]);

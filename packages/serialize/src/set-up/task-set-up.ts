@@ -4,6 +4,7 @@
 import { types } from "node:util";
 import { orElse } from "@acme/runtime/values";
 import { isProgramGlobal } from "../functions/captures.js";
+import { importedName } from "../functions/function-options.js";
 import { isReassigned } from "../functions/function-warnings.js";
 import { importRecord } from "../functions/imports.js";
 import { codeLocationKey } from "../inspect/v8-natives.js";
@@ -35,6 +36,8 @@ const byCode = new LruMap<string, KnownFunction>(serializeLimits.packedCode);
  * @throws FunctionShipError if the task would not give the value of a plain call
  */
 export function findTaskSetUp(fn: object, args: readonly unknown[]): readonly SetUpStep[] {
+  // A program names a function in order to keep the inspector out of its process.
+  if (importedName(fn) !== undefined) return [];
   const known = byFunction.get(fn) ?? examineOnce(fn);
   const sharedMemory = args.filter(holdsSharedMemory);
   if (known.readers.length === 0 && !known.hasWrites && sharedMemory.length === 0) return [];
