@@ -17,9 +17,9 @@ writeProject(folder, {
     exports.use = (more) => { Object.assign(settings, more); };
     exports.addMark = (mark) => { settings.marks += mark; };
     exports.quoting = (mark) => { settings.quote = mark; };
-    exports.parse = (text) => settings.tag + settings.marks + (settings.quote ?? "") + text;
+    exports.parse = (text) => settings.tag + settings.marks + (settings.quote ?? "") + exports.log.prefix + text;
     exports.writeOut = () => { require("fs").appendFileSync("written.txt", "x"); };
-    exports.log = { level: 1, info() {}, warn() {}, error() {}, setLevel(to) { this.level = to; } };`,
+    exports.log = { level: 1, prefix: "", info() {}, warn() {}, error() {}, setLevel(to) { this.level = to; } };`,
   "setup.cjs": 'require("markup").use({ tag: "h1" }); globalThis.unit = "mm";',
   "study.mjs": `import { ParallelMap } from "@acme/acme"; import markup from "markup";
     markup.addMark("+");
@@ -90,6 +90,7 @@ const manyKinds = `
   setUp("h2");
   markup.quoting("'");
   markup.log.setLevel(process.stdout);
+  markup.log.prefix = "#";
   Array.prototype.last = function () { return this.at(-1); };
   globalThis.offset = 3;
   ((handler) => handler(2))((band) => { config.deep.bands.push(band); });

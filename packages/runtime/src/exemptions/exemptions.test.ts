@@ -3,7 +3,11 @@
 import { describe, expect, test } from "vitest";
 import * as names from "./file-names.js";
 import * as folders from "./folders.js";
+
 import { argumentParsers } from "./readers.js";
+
+import * as setUp from "./set-up.js";
+
 import * as variables from "./variables.js";
 
 /** Each case has names that are caught, a bar, and near misses. */
@@ -139,3 +143,14 @@ check(
   { argumentParsers },
   { argumentParsers: "yargs @oclif | supports-color config-chain" },
 );
+
+check("settings of logging", setUp.logSettings, {
+  levels:
+    "logLevel setLogLevel LOG_LEVEL verbose setVerbosity | catalogLevel analogLevel verboseUnits",
+});
+
+check("members of loggers", setUp.loggerMembers, {
+  levels: "level setLevel silent | levelOfDetail setScale",
+  outputs: "transports add configure | formatDigits addUnit",
+  methods: "debug warn | logBase errorRate",
+});

@@ -11,6 +11,7 @@ export {
 export * as knownFolders from "./folders.js";
 export { observedPrograms } from "./programs.js";
 export { argumentParsers, compilers } from "./readers.js";
+export { isLoggerMember, isLogSetting } from "./set-up.js";
 export {
   gridEngineJob,
   isCredential,

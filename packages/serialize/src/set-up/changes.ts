@@ -4,6 +4,7 @@
 // actions that must not be repeated, such as writing a file.
 import { EventEmitter } from "node:events";
 import { isBuiltin } from "node:module";
+import { isLoggerMember, isLogSetting } from "@acme/runtime/exemptions";
 import { importRecord, moduleCall } from "../functions/imports.js";
 import { isFunction } from "../inspect/syntax.js";
 import { serializeLimits } from "../limits.js";
@@ -77,8 +78,16 @@ export const actionName =
   copy(File|Sync|$) cp move truncate exec(Sync|File) spawn fork post put send upload insert drop exit compute$ detach
   submit`);
 
-/** Matches logging settings. A map is never refused because one of them cannot be repeated. */
-export const logSetting = /log_?level|verbos/i;
+/** Whether a change concerns only logging, as in `lib.setLogLevel(x)` or `lib.configure({ verbose })`. */
+export function isOfLogging({ chain, use }: Change): boolean {
+  const [first, ...others] = argumentsOf(use.node);
+  const isOptions = first?.type === "ObjectExpression" && others.length === 0;
+  const keys = isOptions && first.properties.length === namesIn(use).length ? namesIn(use) : [];
+  return (
+    isLogSetting(chain.path.at(-1) ?? chain.root) || (keys.length > 0 && keys.every(isLogSetting))
+  );
+}
+
 const isLogger = (value: unknown): boolean =>
   ["info", "warn", "error"].every((key) => typeof member(value, key) === "function");
 
@@ -174,7 +183,7 @@ export class EffectSearch {
 
   /** Whether the function sees a change of this object, which workers would not have by themselves. */
   #isReached(code: LiveCode, use: Use, holder: unknown, key?: string): boolean {
-    if (!isObject(holder) || isLogger(holder)) return false;
+    if (!isObject(holder) || (isLogger(holder) && isLoggerMember(key ?? ""))) return false;
     const reach = this.#reach;
     const { level, binding } = variableOf(code, use);
     // An object that the program has made is copied as it is now.
@@ -211,7 +220,9 @@ export class EffectSearch {
         this.changes.push({ code, use, kind: "content", chain, value: data });
       return;
     }
-    if (typeof callee !== "function" || isLogger(holder)) return;
+    // Writing a line changes a logger too, so only its name can show a setter.
+    const isLogging = isLogger(holder) && (isLoggerMember(name) || !setUpName.test(name));
+    if (typeof callee !== "function" || isLogging) return;
     const { fn, self } = unbound(callee, holder);
     const isOwn = isOwnFile(urlOf(fn));
     const isChanging = mutators.test(name) || setterName.test(name);
@@ -269,7 +280,7 @@ export class EffectSearch {
     const isInitializing = initializingName.test(name) && argumentsOf(use.node).length > 0;
     // What a connection or stream does happens outside the process.
     if (!(isDiscarded(use) || isInitializing) || self instanceof EventEmitter) return false;
-    if (actionName.test(name) || urlOf(fn) === "") return false;
+    if (urlOf(fn) === "" || (actionName.test(name) && !onlyStores(fn, self))) return false;
     if (isAwaited(use) && !awaitedSetUpName.test(use.path.at(-1) ?? name)) return false;
     // As in `addFormats(ajv)` or `merge(config, options)`.
     const isTarget = isObject(first) && typeof first !== "function" && reach.imported.has(first);
@@ -316,6 +327,10 @@ function isData(value: unknown): boolean {
   if (Symbol.toStringTag in value && !isCollection(value)) return false;
   return isCollection(value) || [Object.prototype, null].includes(Object.getPrototypeOf(value));
 }
+
+/** Whether a function calls nothing, so that it cannot act outside the process, as `outputFormat(x)` need not. */
+const onlyStores = (fn: object, self: unknown): boolean =>
+  liveFunction(fn, new Map([["this", self]]))?.uses.every(({ kind }) => kind !== "call") === true;
 
 /** Whether a library's function, or one that it calls, assigns something that outlasts it. */
 function assignsState(fn: object, self: unknown, depth: number): boolean {

@@ -9,11 +9,12 @@
 
 import { isBuiltin } from "node:module";
 import { isAcmeError } from "@acme/protocol";
+import { isLogSetting } from "@acme/runtime/exemptions";
 import { isProgramGlobal, setUpGlobals } from "../functions/captures.js";
 import { type AnyNode, assignmentTarget, findBinding, isFunction } from "../inspect/syntax.js";
 import { specifiersIn } from "../modules/versions.js";
 import { appliedSteps, receivedSetUps, type SetUpStep, stateDigest } from "./apply-set-up.js";
-import { type Change, EffectSearch, importOf, logSetting } from "./changes.js";
+import { type Change, EffectSearch, importOf, isOfLogging } from "./changes.js";
 import { assertNoEarlyConstants } from "./early-constants.js";
 import { isLazyWrite } from "./lazy-values.js";
 import {
@@ -161,8 +162,7 @@ class SetUpSearch {
     try {
       if (calls.length > 0) this.#addReplay(statement, calls);
     } catch (error) {
-      const text = statement.frame.script.source.slice(statement.node.start, statement.node.end);
-      if (!logSetting.test(text)) throw error;
+      if (!calls.every(({ changes }) => changes.every(isOfLogging))) throw error;
     }
     for (const change of found.flatMap(({ changes }) => changes).filter(isCopied)) {
       const { chain, code, use, kind } = change;
@@ -243,7 +243,7 @@ class SetUpSearch {
   #addValue(statement: Statement, replay: Replay, change: Change): void {
     const { code, kind, chain, use, value } = change;
     if (code !== statement || kind !== "property" || value === undefined || isObject(value)) return;
-    if (this.#canCopy(statement, change) || logSetting.test(chainText(chain))) return;
+    if (this.#canCopy(statement, change) || isOfLogging(change)) return;
     this.#checks.push(replay.stepFor(`${chainText(chain)} = acme$now`, [use], { acme$now: value }));
   }
 
@@ -252,7 +252,7 @@ class SetUpSearch {
     const expected = changes
       .filter((one) => one.code !== statement && one.kind !== "call")
       .flatMap((one) => (this.#isChangedByCalls(one) ? this.#settledParts(one) : one))
-      .filter(({ chain }) => !logSetting.test(chainText(chain)))
+      .filter(({ chain }) => !isLogSetting(chain.path.at(-1) ?? chain.root))
       .map(({ chain, value }) => [[chain.root, ...chain.path], stateDigest(value)]);
     if (expected.length === 0 || importOf(statement, use) === undefined) return;
     const holder =
