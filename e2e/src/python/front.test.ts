@@ -44,6 +44,28 @@ it("gives each call its own random numbers", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), isSoak ? "test_random" : "test_random.Quick"),
 );
 
+it(
+  "counts seeds, styles and print options for the calls that they concern",
+  {
+    timeout: 600_000,
+  },
+  (context) =>
+    expectFrontTests(
+      pythonFor(context),
+      ...(isSoak
+        ? ["test_call_settings"]
+        : ["test_call_settings.Search", "test_call_settings.Quick"]),
+    ),
+);
+
+itInSoak("gives streams for PyTorch, and watches SciPy's samplers", { timeout: 1_800_000 }, () =>
+  expectFrontTests(installShared("loop").python, "test_call_settings.Libraries"),
+);
+
+it("sees the program's changes, and excuses only certain names", { timeout: 300_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_program_changes", "test_exemptions", "test_adoption"),
+);
+
 it("arranges results by their inputs", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_xarray.Quick"),
 );

@@ -38,7 +38,7 @@ export interface PickledFunction {
   readonly path: readonly string[];
   /** The kernel's `sys.path`, with the kinds that `search_path.py` defines. Absent up to version 0.4.0. */
   readonly searchPath?: readonly (readonly [folder: string, kind: string])[] | undefined;
-  /** The versions of the packages that the kernel has loaded. A call that imports another one warns. */
+  /** The versions of the packages that the kernel has loaded. A call that uses another one fails. */
   readonly versions?: Readonly<Record<string, string>> | undefined;
   /** The files of the user's modules that the kernel has loaded, by module name. */
   readonly modules?: Readonly<Record<string, string>> | undefined;
@@ -62,6 +62,8 @@ export interface PickledFunction {
    * messages. Those that have their defaults are left out. Absent up to version 0.6.0.
    */
   readonly settings?: Readonly<Record<string, string>> | undefined;
+  /** For a run that an earlier release began with this code, the set-up that stops only new runs. */
+  readonly waived?: readonly string[] | undefined;
   /** The global generators that the kernel has seeded, as `global_streams.py` reads them. */
   readonly seeds?: Readonly<Record<string, readonly [root: string, isStated: boolean]>> | undefined;
   /** The kernel's warning filters, as `warned.py` writes them. They decide which warnings calls show. */

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from _acme.kernel import exceptions
-from _acme.kernel.scored_failures import ScoredFailures
+from _acme.kernel.scored_failures import ScoredFailures, memory_limit
 
 #: The columns that are not arguments. No parameter can have such a name.
 FUNCTION, CALLBACKS, ORDER = "(function)", "(callbacks)", "(order of keywords)"
@@ -18,9 +18,9 @@ FUNCTION, CALLBACKS, ORDER = "(function)", "(callbacks)", "(order of keywords)"
 #: nested calls and the attempt. ``BOOKKEEPING`` holds the arguments that say how far a search has
 #: come.
 CONTEXT, BOOKKEEPING = "(context)", "(bookkeeping)"
-#: If a call ran out of memory and scikit-learn hid the error, its result is a dict with these two
-#: keys. They hold the attempt and the call's return value.
-OUT_OF_MEMORY, VALUE = "(out of memory)", "(value)"
+#: If a call ran out of memory and scikit-learn hid the error, its result is a dict with these
+#: keys. They hold the attempt, the call's return value, and the ``memory_limit`` of its process.
+OUT_OF_MEMORY, VALUE, LIMIT = "(out of memory)", "(value)", "(limit)"
 
 
 class Absent:
@@ -60,4 +60,6 @@ class JoblibCall:
         nested = joblib.parallel_config(backend=backend, n_jobs=n_jobs)
         with exceptions.sending(), nested, ScoredFailures() as seen:
             value = function(*args, **given)
-        return {OUT_OF_MEMORY: "".join(attempt), VALUE: value} if seen.has_lacked_memory else value
+        if not seen.has_lacked_memory:
+            return value
+        return {OUT_OF_MEMORY: "".join(attempt), VALUE: value, LIMIT: memory_limit()}

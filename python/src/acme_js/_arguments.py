@@ -12,8 +12,17 @@ import itertools
 import math
 import numbers
 import sys
-from collections.abc import Callable, Container, Iterable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import (
+    Callable,
+    Container,
+    Iterable,
+    Mapping,
+    MappingView,
+    MutableMapping,
+    MutableSequence,
+    MutableSet,
+)
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from _acme.serving.keywords import signature_of
@@ -21,6 +30,9 @@ from acme_js._errors import with_short_traceback
 
 #: The name and the values of one level of a pandas index.
 IndexLevel = tuple[str, list[Any]]
+
+#: Makes a marker again, from what its lists hold now.
+Again = Callable[[], Any] | None
 
 #: The most calls that a grid or range may make, as for ``acme map --grid`` and run folders.
 GRID_CALLS, RANGE_CALLS = 1_000_000, 10_000_000
@@ -38,6 +50,7 @@ class Column:
     index: list[IndexLevel] = field(default_factory=list)
     #: False for values that cannot affect a result. They are sent, but never compared or shown.
     is_counted: bool = True
+    again: Again = None
 
 
 @dataclass(frozen=True)
@@ -48,6 +61,7 @@ class Columns:
     names: list[str]
     index: list[IndexLevel] = field(default_factory=list)
     is_frame: bool = False
+    again: Again = None
 
     def rows(self) -> Column:
         rows = zip(*(column.values for column in self.columns), strict=True)
@@ -64,12 +78,29 @@ def shared(value: Any) -> Column:
 def each(values: Iterable[Any]) -> Column | Columns:
     """Gives each call one of the values, as in ``ParallelMap(f, each(matrix), weights)``.
 
-    The iterable is read at once. Arguments without a marker then go whole to every call.
+    An iterator is read at once. Arguments without a marker go whole to every call.
 
     A data frame gives each call one row, whose columns are the arguments of the same names. If no
     column is a parameter, or if the frame is given by keyword, the row is one ``dict``. The index
     of a frame or series is shown in the table, but is not passed to the function.
     """
+    marker = _each(values)
+    return replace(marker, again=lambda: each(values)) if _can_change(values) else marker
+
+
+def _can_change(values: Any) -> bool:
+    """Whether the program can change a collection, and it can be read a second time."""
+    is_table = is_a(values, "pandas", "Series") or is_a(values, "pandas", "DataFrame")
+    kinds = (MutableSequence, MutableSet, MutableMapping, MappingView)
+    return is_table or isinstance(values, kinds) or is_a(values, "numpy", "ndarray")
+
+
+def as_now(value: Any) -> Any:
+    """Returns an argument of a map, with the present values if it is a marker."""
+    return value.again() if isinstance(value, (Column, Columns)) and value.again else value
+
+
+def _each(values: Iterable[Any]) -> Column | Columns:
     if is_a(values, "pandas", "Series"):
         return Column(list(values), index=_index_levels(values))
     if not is_a(values, "pandas", "DataFrame"):
@@ -108,16 +139,29 @@ def grid(*lists: Any, **named: Iterable[Any]) -> Columns:
     >>> ParallelMap(fit, X, grid(rate=[0.1, 1], depth=[2, 4, 8])).n_inputs  # doctest: +SKIP
     6
     """
-    if len(lists) == 1 and isinstance(lists[0], Mapping):
-        named = {**lists[0], **named}
-        lists = ()
-    axes = [*lists, *named.values()]
-    if bool(lists) == bool(named) or any(isinstance(axis, str) for axis in axes):
-        raise TypeError("grid() takes lists, either all by name or all by position")
-    axes = [axis if isinstance(axis, range) else list(axis) for axis in axes]
-    _refuse_above(GRID_CALLS, math.prod(map(_size_of, axes)), "grid()")
-    rows = list(itertools.product(*axes))
-    return Columns([Column([row[at] for row in rows]) for at in range(len(axes))], list(named))
+    table = lists[0] if len(lists) == 1 and isinstance(lists[0], Mapping) else None
+    #: The values of each axis that cannot be read again, with the axis itself, by its id.
+    fixed: dict[int, tuple[Any, Any]] = {}
+
+    def read(axis: Any) -> Any:
+        if isinstance(axis, range) or _can_change(axis):
+            return axis if isinstance(axis, range) else list(axis)
+        if id(axis) not in fixed:
+            fixed[id(axis)] = axis, list(axis)
+        return fixed[id(axis)][1]
+
+    def combined() -> Columns:
+        unnamed, by_name = (lists, named) if table is None else ((), {**table, **named})
+        axes = [*unnamed, *by_name.values()]
+        if bool(unnamed) == bool(by_name) or any(isinstance(axis, str) for axis in axes):
+            raise TypeError("grid() takes lists, either all by name or all by position")
+        axes = list(map(read, axes))
+        _refuse_above(GRID_CALLS, math.prod(map(_size_of, axes)), "grid()")
+        rows = list(itertools.product(*axes))
+        columns = [Column([row[at] for row in rows]) for at in range(len(axes))]
+        return Columns(columns, list(by_name), again=combined)
+
+    return combined()
 
 
 def _size_of(values: Any) -> int:

@@ -24,6 +24,8 @@ from _acme.pickling import definitions
 from _acme.randomness import generators
 from _acme.randomness.draws import has_continued
 from acme_js._fingerprints._map_fingerprints import MapFingerprints
+from acme_js._program._history import History
+from acme_js._program._seeds import GlobalSeeds, Seed
 
 #: The most generators inside objects that workers watch. Each is unpickled for every call.
 WATCHED_MAX = 32
@@ -36,6 +38,7 @@ class Children(NamedTuple):
     map_number: int
     #: Each generator with the state that it had.
     states: list[tuple[Any, Any]]
+    seeds: dict[str, Seed]
 
 
 _map_count = 0
@@ -52,9 +55,15 @@ class SharedGenerators:
     """
 
     def __init__(
-        self, fingerprints: MapFingerprints, earlier: Children | None, used: dict[int, Any] | None
+        self,
+        fingerprints: MapFingerprints,
+        history: History,
+        earlier: Children | None,
+        used: dict[int, Any] | None,
     ) -> None:
         self._earlier = earlier
+        name = fingerprints.definition.name
+        self.globals = GlobalSeeds(history, name, earlier.seeds if earlier else {})
         self.map_number = _map_count if earlier is None else earlier.map_number
         shared = _shared(fingerprints, used or {})
         if used is not None:
@@ -88,7 +97,8 @@ class SharedGenerators:
                 before = _without_maps.get((id(generator), root), now)
                 generators.advance(generator)
                 _without_maps[id(generator), generators.digest_of(generator)] = before
-        children = Children(self.map_number, self._states)
+        self.globals.take()
+        children = Children(self.map_number, self._states, self.globals.seeds)
         if folder:
             _by_run[os.path.realpath(folder), name] = children
         return children

@@ -15,9 +15,10 @@ import sys
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from acme_js._arguments import Calls, Column, parameters_of
+from acme_js._arguments import Calls, Column, as_now, parameters_of
 from acme_js._clusters import connected
 from acme_js._config import Config, config_of
+from acme_js._definition import Definition
 from acme_js._display import Display, ResultPaths, in_notebook
 from acme_js._errors import AcmeError, warn
 from acme_js._options import (
@@ -76,7 +77,7 @@ class ParallelMap:
     """The number of calls."""
     results_container: str | None
     """The path of the HDF5 file with all results, once the map has been computed."""
-    _splits_generators = True
+    _splits_generators = _refuses_lost_writes = True
 
     def __init__(self, func: Callable[..., Any], /, *args: Any, **keywords: Any) -> None:
         if not callable(func):
@@ -86,13 +87,13 @@ class ParallelMap:
         self._options = checked({name: keywords.pop(name) for name in names & keywords.keys()})
         if parameters and not any(one.kind is one.VAR_KEYWORD for one in parameters.values()):
             refuse_unknown(keywords, names | parameters.keys(), "ParallelMap, with this function,")
+        self.func, self._args, self._keywords = func, args, keywords
         self._calls = Calls(func, args, keywords, self._options.get("n_inputs", "auto"))
-        self.func = func
         self.n_inputs = self._calls.count
         self.results_container = None
         name = getattr(getattr(func, "func", func), "__name__", type(func).__name__)
         self._name = name.strip("<>")
-        self._was_defined = self._is_defined()
+        self._definition = Definition(func)
         self._run: Run | None = None
         self._values: list[Any] | None = None
         #: The options of the last computation, with its folder or seed, for ``debug()``.
@@ -128,6 +129,7 @@ class ParallelMap:
             ``update`` is not set.
         """
         if debug:
+            self._catch_up()
             options = self._with({**self._last_options, **options}, "compute()")
             values = self._call_here(options, None)
             if options.get("redo") is None:
@@ -135,8 +137,9 @@ class ParallelMap:
             return values
         options = self._with(options, "compute()")
         writes = options.get("write_worker_results", True)
-        calls = self._calls if writes else self._with_task_ids()
         self._run = self._values = self.results_container = None
+        self._catch_up()
+        calls = self._calls if writes else self._with_task_ids()
         if options.get("dryrun") and not self._try_one(options):
             return None
         if writes:
@@ -162,7 +165,7 @@ class ParallelMap:
         __tracebackhide__ = True
         if not -self.n_inputs <= operator.index(position) < self.n_inputs:
             raise IndexError(f"there is no call {position}: the map has {self.n_inputs} calls")
-        self._warn_if_redefined()
+        self._definition.refuse_if_replaced()
         return self._call_here(self._with(self._last_options, "debug()"), position)[0]
 
     def detach(self, **options: Any) -> Run:
@@ -174,6 +177,7 @@ class ParallelMap:
 
         >>> run = pmap.detach(mem_per_call="4 GB", walltime="2:00:00")  # doctest: +SKIP
         """
+        self._catch_up()
         options = self._with(options, "detach()", OF_DETACH)
         if not options.get("write_worker_results", True):
             raise ValueError("a detached run keeps its results in files: write_worker_results=True")
@@ -189,6 +193,7 @@ class ParallelMap:
         ``doubtful`` have a ``reason`` and the ``calls`` for each cause. ``warnings``, ``watched``
         and ``notWatched`` are lists of texts.
         """
+        self._catch_up()
         options = self._with(options, "plan()")
         return self._submit("plan", self._calls, options, for_node(options, self._calls))
 
@@ -273,9 +278,13 @@ class ParallelMap:
         refuse_unknown(options, (OF_ACME | OURS | more) - {"n_inputs"}, whose)
         return checked({"python": sys.executable, **self._options, **options})
 
-    def _is_defined(self) -> bool:
-        """Whether the function's name still refers to it in its notebook or module."""
-        return getattr(self.func, "__globals__", {}).get(self._name, self.func) is self.func
+    def _catch_up(self) -> None:
+        """Spreads the arguments again, since the program may have changed its lists."""
+        self._definition.refuse_if_replaced()
+        keywords = {name: as_now(one) for name, one in self._keywords.items()}
+        count = self._options.get("n_inputs", "auto")
+        self._calls = Calls(self.func, map(as_now, self._args), keywords, count)
+        self.n_inputs = self._calls.count
 
     def _with_task_ids(self) -> Calls:
         """Adds each call's number as ``taskID``, if the function has that optional parameter."""
@@ -285,13 +294,6 @@ class ParallelMap:
         calls = copy.copy(self._calls)
         calls.columns = {**calls.columns, "taskID": Column(list(range(calls.count)))}
         return calls
-
-    def _warn_if_redefined(self) -> None:
-        if self._was_defined and not self._is_defined():
-            warn(
-                f"{self._name} was defined again after this map was made, and the map still has "
-                "the earlier function: make a new ParallelMap for the new one"
-            )
 
     def _pickled(
         self, calls: Calls, given: dict[str, Any], connection: Connection, is_here: bool = False
@@ -304,13 +306,13 @@ class ParallelMap:
         earlier = earlier_children(folder, self._name) or (self._children if is_here else None)
         with rewound(earlier):
             pickled = PickledMap.of(self.func, self._name, calls, initializer_of(given))
-            if not is_here:
-                pickled.surroundings.refuse_differences()
             if self._splits_generators:
                 pickled.split_generators(earlier)
             # A folder that does not exist yet holds no run of an earlier release.
             if folder and os.path.exists(os.path.abspath(os.path.expanduser(folder))):
-                pickled.continue_from(connection.ask({"op": "stored", **place}, Display()))
+                pickled.continue_from(connection.ask({"op": "stored", **place}, Display()), folder)
+            if not is_here:
+                pickled.surroundings.refuse_differences()
         return pickled
 
     def _place(self, given: dict[str, Any]) -> dict[str, Any]:
@@ -327,7 +329,6 @@ class ParallelMap:
     ) -> Any:
         """Sends the map. ``given`` has the Python options, and ``options`` those for Node."""
         shows_progress = options.get("progress", True) and options.get("verbose") is not False
-        self._warn_if_redefined()
         # Connect first, so that Node starts while NumPy is imported and fingerprints are computed.
         with contextlib.ExitStack() as ending:
             if options.get("stopClient") is True:
@@ -341,6 +342,8 @@ class ParallelMap:
                 return connection.ask(
                     {"op": op, "map": pickled.request, "options": options}, display
                 )
+            if self._refuses_lost_writes:
+                _refuse_lost_writes(pickled, connection, options)
             place = self._store(pickled, connection, display, options, on_value is not None)
             if on_value is not None:
                 ending.callback(_release_folder, connection)
@@ -449,6 +452,23 @@ class ParallelMap:
         if not options.get("setup_interactive", True) or not (in_notebook() or sys.stdin.isatty()):
             return True
         return not input(f"Run all {self.n_inputs} calls? [Y/n] ").lower().startswith("n")
+
+
+def _refuse_lost_writes(
+    pickled: PickledMap, connection: Connection, options: dict[str, Any]
+) -> None:
+    """Raises if calls would fill a copy of a container. A finished run can still be opened."""
+    if not (names := " and ".join(pickled.only_written())):
+        return
+    if os.path.exists(os.path.expanduser(options.get("outputDir") or "")):
+        plan = connection.ask({"op": "plan", "map": pickled.request, "options": options}, Display())
+        if plan["kept"] == pickled.request["count"]:
+            return
+    raise AcmeError(
+        f"{pickled.request['name']} only writes to {names}, but each call has a copy, so this "
+        "program would not see what they write: return the value, and collect it from the results",
+        "CHANGES_VARIABLE",
+    )
 
 
 def _release_folder(connection: Connection) -> None:

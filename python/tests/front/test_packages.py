@@ -1,7 +1,5 @@
 """Calls import the packages that the kernel imports, or the map says that they do not."""
 
-import contextlib
-import io
 import os
 import pathlib
 import sys
@@ -11,8 +9,8 @@ from unittest import mock
 from test_maps import setUpModule  # noqa: F401
 from test_surroundings import InNotebook
 
-from _acme.importing import search_path
-from acme_js import MapError
+from _acme.importing import search_path, versions
+from acme_js import AcmeError, MapError, open_run
 
 
 def install(folder: str, **files: str) -> str:
@@ -99,11 +97,6 @@ class AddedFolders(InNotebook):
 
 
 class Versions(InNotebook):
-    def warnings(self, **options: object) -> list[str]:
-        with contextlib.redirect_stderr(io.StringIO()) as printed, contextlib.suppress(MapError):
-            self.results([1, 2, 3, 4], update=True, **options)
-        return [one for one in printed.getvalue().splitlines() if "it imported" in one]
-
     def setUp(self) -> None:
         super().setUp()
         # Calls on another machine or interpreter may find versions that the kernel does not.
@@ -111,25 +104,27 @@ class Versions(InNotebook):
         unaware.start()
         self.addCleanup(unaware.stop)
 
-    def test_another_version_is_named_once(self) -> None:
+    def test_another_version_fails_the_calls_that_use_it(self) -> None:
         folder = install("group", early="__version__ = '1.0'", late="", same="__version__ = '3'")
         os.mkdir(f"{folder}/late-0.1.dist-info")
         sys.path.append(folder)
-        self.cell("import early, late, same", "def f(x):\n    import late\n    early, same")
-        self.assertEqual(self.warnings(), [])
+        self.cell("import early, late, same", "def f(x):\n    if x: import late\n    same")
+        self.assertEqual(versions.loaded()["late"], "0.1")
         install("group", early="__version__ = '2.0.1'")
         os.rename(f"{folder}/late-0.1.dist-info", f"{folder}/late-0.2.dist-info")
-        [warning] = self.warnings(redo=[0, 1, 2, 3], calls_per_process=1)
-        self.assertIn(
-            "it imported early 2.0.1 where the kernel has loaded 1.0, "
-            "late 0.2 where the kernel has loaded 0.1, so results may differ",
-            warning,
-        )
-        self.assertRegex(warning, "^acme: WARNING: .*restart the kernel")
+        self.assertEqual(self.results([0]), [None])
+        message = "uses late 0.2 where the kernel has loaded 0.1, so.*restart the kernel"
+        with self.assertRaisesRegex(MapError, message) as raised:
+            self.results([0, 1], update=True)
+        self.assertEqual(raised.exception.failed, [1])
+        # A resume has no kernel to compare with.
+        run = open_run("out")
+        run.resume(python=sys.executable, local=True)
+        self.assertEqual(list(run.results), [None, None])
 
     def test_it_is_named_if_the_function_cannot_be_loaded(self) -> None:
         sys.path.append(install("group", early="__version__ = '1.0'\ndef fit(): pass"))
         self.cell("from early import fit", "f = lambda x: fit()")
         install("group", early="__version__ = '2.0'")
-        [warning] = self.warnings()
-        self.assertIn("early 2.0 where the kernel has loaded 1.0", warning)
+        with self.assertRaisesRegex(AcmeError, "early 2.0 where the kernel has loaded 1.0"):
+            self.results()

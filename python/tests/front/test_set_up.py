@@ -3,6 +3,7 @@
 import calendar
 import os
 import pathlib
+import random
 import subprocess
 import sys
 import warnings
@@ -18,15 +19,22 @@ from acme_js._fingerprints._fingerprint import Fingerprints
 from acme_js._program._surroundings import Surroundings
 
 LIBRARY = """
-import types
+import random, types
 options = {"rate": 1}
 prefs = types.SimpleNamespace(depth=1)
 names = []
 def set_rate(rate): options["rate"] = rate + 0
 def choose(rate): options["rate"] = rate
-def set_theme(theme): options["theme"] = theme
+def set_log_level(level): options["level"] = level
 def set_weight(thing, weight): thing.weight += weight
 def save(path): options["saved"] = open(path, "w").close()
+def set_log_base(base): options["rate"] = base
+def set_seed(seed): options["seed"] = seed
+def seed_all(seed): random.seed(seed)
+def write_precision(digits): options["digits"] = int(digits)
+def cosmology(name):
+    global _cosmology
+    _cosmology = name
 def register(name):
     assert name not in names
     names.append(name)
@@ -59,10 +67,29 @@ class Search(WithLibrary):
         labels = ["prefs.depth", "rate(…)", "tool.choose(…)", "options['rate']"]
         self.assertEqual(self.labels(), [*labels, "options.update(…)"])
 
+    def test_a_part_of_a_name_excuses_nothing(self):
+        names = ["set_log_base", "set_seed", "write_precision", "cosmology"]
+        self.cell(*(f"tool.{name}(2)" for name in [*names, "seed_all"]))
+        self.addCleanup(random.seed)
+        self.cell("tool.prefs.log_transform = True")
+        labels = [*(f"tool.{name}(…)" for name in names), "tool.prefs.log_transform"]
+        self.assertEqual(self.labels(), labels)
+
+    def test_the_standard_library_counts_unless_it_concerns_the_process(self):
+        self.cell(
+            "import atexit, logging, os, sys, xml.etree.ElementTree as tree",
+            "f = lambda x: (atexit, logging, os, sys, tree)",
+            "atexit.unregister(f); sys.path.append('x'); os.environ.pop('NO_SUCH', 0)",
+            "logging.getLogger().setLevel(logging.WARNING); os.makedirs('made')",
+            "tree.register_namespace('lab', 'urn:lab')",
+        )
+        self.assertEqual(self.labels(), ["tree.register_namespace(…)"])
+
     def test_other_statements_are_left_alone(self):
         self.cell(
             "thing, own, DEBUG = types.SimpleNamespace(weight=0), {}, False",
-            "tool.set_theme('dark'); tool.set_weight(thing, 1); tool.save('file'); tool.value(1)",
+            "tool.set_log_level('info'); tool.set_weight(thing, 1); tool.save('file')",
+            "tool.value(1)",
             "own[1] = 1; own.update(); thing.weight = 2",
             "if DEBUG: tool.set_rate(0)",
             "def unused(): tool.set_rate(2)",

@@ -46,7 +46,7 @@ class Stateless(InNotebook):
         batch = Batch(self.main.f, "f", Calls(self.main.f, ([0],), {}, "auto"), (None, ()), None)
         files = batch.archive.write(".", syncs=False)
         spec = batch.request("f", {"folder": ".", "files": files})
-        function = notebook.Function(spec, types.SimpleNamespace(), contextlib.nullcontext)
+        function = notebook.Function(spec, types.SimpleNamespace(), contextlib.nullcontext, ())
         function.find()
         self.addCleanup(function.close)
         return (function.call({"x": f"={x}"}) for x in range(count))

@@ -27,8 +27,6 @@ export class ProcessCalls {
   readonly #python: CallProcess;
   readonly #observation: ObservedStart;
   readonly #growth = new ProcessGrowth();
-  /** Describes the packages whose versions differ from the kernel's, until the user is warned. */
-  readonly #mismatches: string[] = [];
 
   constructor(spec: PythonSpec, python: CallProcess, observation: ObservedStart) {
     this.spec = spec;
@@ -116,18 +114,11 @@ export class ProcessCalls {
     );
   }
 
-  /** Gives a call or a failed import its usage, and warns of other versions of packages. */
+  /** Gives a call or a failed import its usage. */
   reportUsage(context: ProgramContext): void {
     const { usage, copiedStates } = this.#python;
     const measured = this.meter.stop(usage);
     context.usage = copiedStates ? { ...measured, copiedStates } : measured;
-    if (this.#mismatches.length === 0) return;
-    // One text covers both the import and the call, since only a call's first warning is shown.
-    context.warn?.(
-      `it imported ${this.#mismatches.splice(0).sort().join(", ")}, so results may differ from a ` +
-        "loop's: restart the kernel if you have installed packages since it started, or else " +
-        `install the kernel's versions for ${this.spec.executable}`,
-    );
   }
 
   /** Returns the files that Python used. A crashed process reports none, and may have written to any file. */
@@ -156,9 +147,6 @@ export class ProcessCalls {
     const unrecorded = watch && isImport ? this.kept?.reads.takeUnrecorded() : undefined;
     this.kept?.reads.addFiles(observed, this.spec.served, watch !== undefined, inputs);
     watch?.observe(this, unrecorded ? { ...observed, unrecorded } : observed);
-    for (const { name, inCall, inKernel } of this.#python.files?.mismatches ?? []) {
-      this.#mismatches.push(`${name} ${inCall} where the kernel has loaded ${inKernel}`);
-    }
   }
 
   #hasGrownTooLarge(): boolean {

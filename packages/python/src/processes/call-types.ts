@@ -60,8 +60,6 @@ export interface ProcessFiles {
   readonly modules?: readonly (readonly [path: string, sha256?: string])[];
   /** What it has newly done with the code of those modules. */
   readonly uses?: readonly CodeUse[];
-  /** The newly imported packages whose versions differ from those that a notebook's kernel has loaded. */
-  readonly mismatches?: readonly Readonly<Record<"name" | "inCall" | "inKernel", string>>[];
   /** The settings of a notebook's kernel that the call depends on, with their hashes. */
   readonly settings?: Readonly<Record<string, string>>;
   /** Whether the request failed without writing anything except printed output. */

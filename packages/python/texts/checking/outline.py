@@ -16,18 +16,15 @@ import warnings
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from _acme.exemptions import catches
+from _acme.exemptions.code import PLAIN_DECORATORS
+
 Part = dict[str, Any]
 FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 #: Expressions that may have an effect when a definition evaluates them.
 EFFECTS = (ast.Call, ast.NamedExpr, ast.Await, ast.Starred, ast.comprehension)
 #: Importing a name from these has no effect.
 TYPE_MODULES = {"typing", "typing_extensions", "collections.abc", "numpy.typing"}
-#: The decorators that read hints and docstrings only to copy them, or through ``inspect``.
-PLAIN_DECORATORS = {
-    *("staticmethod", "classmethod", "property", "setter", "deleter", "cached_property"),
-    *("abstractmethod", "cache", "lru_cache", "wraps", "contextmanager", "total_ordering"),
-    *("dataclass", "overload", "override", "final", "jit", "njit", "no_grad", "inference_mode"),
-}
 #: Names that read docstrings, hints or source text, and bypass the functions ``code_use.py`` wraps.
 READERS = {
     **dict.fromkeys(("__doc__", "model_json_schema", "json_schema"), "docs"),
@@ -92,6 +89,14 @@ class Module:
         #: The last part of each imported name, by the variable that it is bound to.
         self.imported = {_bound_by(one): _original_of(one) for one in aliases}
         self._defined = {one.name for one in tree.body if isinstance(one, FUNCTIONS)}
+        #: The whole dotted name that each imported variable stands for.
+        self._origins = {one.asname: one.name for one in aliases if one.asname}
+        for node in (one for one in ast.walk(tree) if isinstance(one, ast.ImportFrom)):
+            self._origins.update({_bound_by(x): f"{node.module}.{x.name}" for x in node.names})
+
+    def is_plain_decorator(self, node: ast.expr) -> bool:
+        first, dot, rest = ast.unparse(getattr(node, "func", node)).partition(".")
+        return catches(PLAIN_DECORATORS, self._origins.get(first, first) + dot + rest)
 
     def is_known(self, node: ast.AST) -> bool:
         """Whether an expression may name a module or a top-level function."""
@@ -117,7 +122,7 @@ class Module:
                 yield self._part_of(node)
 
     def _part_of(self, node: ast.stmt) -> Part:
-        stripper = _Stripper()
+        stripper = _Stripper(self)
         holder = stripper.visit(ast.Module([node], []))
         references = _References(self)
         references.visit(holder)
@@ -192,7 +197,8 @@ def _has_effect(node: ast.AST) -> bool:
 class _Stripper(ast.NodeTransformer):
     """Takes the docstrings and type hints out of a tree. The fields of classes keep theirs."""
 
-    def __init__(self) -> None:
+    def __init__(self, module: Module) -> None:
+        self._module = module
         self.hints: list[tuple[str, ast.expr]] = []
         self.docstrings: list[str] = []
         self.is_inspected = False
@@ -208,8 +214,7 @@ class _Stripper(ast.NodeTransformer):
         return ".".join([*(one.name for one in self._definitions), name])
 
     def _definition(self, node: Any) -> ast.AST:
-        names = (_last_name(getattr(one, "func", one)) for one in node.decorator_list)
-        self.is_inspected |= not PLAIN_DECORATORS.issuperset(names)
+        self.is_inspected |= not all(map(self._module.is_plain_decorator, node.decorator_list))
         self._definitions.append(node)
         if isinstance(node, FUNCTIONS):
             node.returns = self._take_hint("return", node.returns)

@@ -13,11 +13,13 @@ import importlib
 import json
 import pickle
 import sys
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from _acme import source
 from _acme.kernel import archive, exceptions, missing_names, settings
+from _acme.kernel.call_settings import CallSettings
+from _acme.kernel.other_versions import OtherVersions
 from _acme.observing import pools
 from _acme.observing.openers import after_import, remove_callbacks
 from _acme.randomness import generators
@@ -30,10 +32,18 @@ CARRIED = "(carried)"
 class Function:
     """Gives each call its own function and arguments, so calls cannot affect each other."""
 
-    def __init__(self, spec: dict[str, Any], streams: Streams, setting_up: Any) -> None:
+    def __init__(
+        self, spec: dict[str, Any], streams: Streams, setting_up: Any, unused: Collection[str]
+    ) -> None:
+        """``unused`` has the modules that this process has loaded for something else."""
         self._streams, self._setting_up = streams, setting_up
         self._spec = spec["pickled"]
         self._name = spec["name"]
+        self.settings = CallSettings(self._spec.get("settings"))
+        # Up to version 0.6.0, which sent no settings, calls could have other versions.
+        in_kernel = self._spec.get("versions", {}) if "settings" in self._spec else {}
+        imports = spec.get("text", "").split()
+        self._versions = OtherVersions(in_kernel, imports, {*unused, "cloudpickle"})
         #: The kernel's cell labels, such as ``Cell In[3]``, by file name.
         self.cells: dict[str, str] = {}
         #: The names that the kernel's ``__main__`` has.
@@ -45,6 +55,13 @@ class Function:
 
     def find(self) -> None:
         """Loads the function's imports now, so that they are not attributed to the first call."""
+        try:
+            self._load()
+        finally:
+            # Another version is also the likely cause of a failure.
+            self._versions.check()
+
+    def _load(self) -> None:
         version = self._spec["parts"]["the Python version"]
         if version != "{}.{}".format(*sys.version_info):
             raise RuntimeError(
@@ -79,6 +96,7 @@ class Function:
         """
         self._carried = references.pop(CARRIED, {})
         references[generators.REPEAT] = str(self._carried.get("repeat", repeat))
+        self.settings.begin_call()
 
     def call(self, references: Mapping[str, str]) -> Any:
         function = source.Function(None, {"name": self._name})
@@ -88,11 +106,14 @@ class Function:
                 self._streams.add_copies(self._archive.generators)
             pools.current_call = self._spec, dict(references), self._carried
             args = [keywords.pop(name) for name in (self._carried or self._spec)["positional"]]
-            return function.call(*args, **keywords)
+            value = function.call(*args, **keywords)
         except BaseException as error:
             if self._carried:
                 exceptions.attach_pickle(error)
             raise
+        self._versions.check()
+        self.settings.add_result(value)
+        return value
 
     def advice(self, error: BaseException) -> list[str]:
         """Explains an error that the same call would probably not raise in the kernel."""

@@ -6,7 +6,9 @@ scikit-learn catches such an error and records a failed fit, so the call seems t
 
 from __future__ import annotations
 
+import math
 import re
+import resource
 import traceback
 import types
 from typing import Any
@@ -23,6 +25,12 @@ _LACK_OF_MEMORY = re.compile(
 
 def tells_of_memory(text: str) -> bool:
     return _LACK_OF_MEMORY.search(text) is not None
+
+
+def memory_limit() -> float:
+    """The bytes above which the system refuses this process further memory."""
+    limits = (resource.getrlimit(one)[0] for one in (resource.RLIMIT_AS, resource.RLIMIT_DATA))
+    return min(math.inf if one == resource.RLIM_INFINITY else one for one in limits)
 
 
 class ScoredFailures:

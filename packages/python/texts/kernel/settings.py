@@ -21,8 +21,6 @@ class Library(NamedTuple):
     #: Returns the settings that differ from the defaults.
     read: Callable[[Any], Values]
     apply: Callable[[Any, Values], object]
-    #: Whether a setting can affect results, and so is part of the function's fingerprint.
-    counts: Callable[[str], bool]
     #: The first format of ``acme_js`` whose calls got these settings.
     since: int = 2
 
@@ -275,35 +273,20 @@ def _apply_limits(_: Any, values: Values) -> None:
         getattr(sys, setter)(value)
 
 
-_TORCH_CHECKS = ("grad", "deterministic")
-_XARRAY_STYLE = ("display_", "cmap_", "facetgrid_", "warn_", "file_cache_")
-_PANDAS_STYLE = ("display.", "styler.", "plotting.")
-_SKLEARN_STYLE = ("display", "print_changed_only")
-
-#: The supported libraries, by module name.
+#: The supported libraries, by module name. ``exemptions/settings.py`` says which settings count.
 LIBRARIES = {
-    "numpy": Library(_read_numpy, _apply_numpy, lambda name: name != "print"),
-    "sklearn": Library(
-        _read_sklearn,
-        lambda sklearn, values: sklearn.set_config(**values),
-        lambda name: name not in _SKLEARN_STYLE,
-    ),
-    "pandas": Library(_read_pandas, _apply_pandas, lambda name: not name.startswith(_PANDAS_STYLE)),
-    "torch": Library(_read_torch, _apply_torch, lambda name: name not in _TORCH_CHECKS),
-    "jax": Library(_read_jax, _apply_jax, lambda _: True, since=3),
-    "mpmath": Library(_read_mpmath, _apply_mpmath, lambda name: name not in _MPMATH_STYLE, since=3),
-    "xarray": Library(
-        _read_xarray, _apply_xarray, lambda name: not name.startswith(_XARRAY_STYLE), since=3
-    ),
-    "cvxpy": Library(_read_cvxpy, _apply_cvxpy, lambda _: False, since=3),
-    "decimal": Library(_read_decimal, _apply_decimal, lambda _: True),
-    "matplotlib": Library(
-        _read_matplotlib,
-        lambda matplotlib, values: matplotlib.rcParams.update(values),
-        lambda _: False,
-    ),
-    "hydra": Library(_read_hydra, _apply_hydra, lambda _: False),
-    "locale": Library(_read_locale, _apply_locale, lambda _: True, since=3),
-    "sys": Library(_read_limits, _apply_limits, lambda _: False),
-    "logging": Library(_read_logging, _apply_logging, lambda _: False),
+    "numpy": Library(_read_numpy, _apply_numpy),
+    "sklearn": Library(_read_sklearn, lambda sklearn, values: sklearn.set_config(**values)),
+    "pandas": Library(_read_pandas, _apply_pandas),
+    "torch": Library(_read_torch, _apply_torch),
+    "jax": Library(_read_jax, _apply_jax, since=3),
+    "mpmath": Library(_read_mpmath, _apply_mpmath, since=3),
+    "xarray": Library(_read_xarray, _apply_xarray, since=3),
+    "cvxpy": Library(_read_cvxpy, _apply_cvxpy, since=3),
+    "decimal": Library(_read_decimal, _apply_decimal),
+    "matplotlib": Library(_read_matplotlib, lambda module, values: module.rcParams.update(values)),
+    "hydra": Library(_read_hydra, _apply_hydra),
+    "locale": Library(_read_locale, _apply_locale, since=3),
+    "sys": Library(_read_limits, _apply_limits),
+    "logging": Library(_read_logging, _apply_logging),
 }

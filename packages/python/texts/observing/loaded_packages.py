@@ -2,14 +2,13 @@
 
 Results depend on this software. ``LoadedPackages.scan`` runs after each call, and returns an "I"
 record for each new installed package and a "C" record for each compiled module of the user's (see
-``observe.c``). It also notes versions that differ from those in the user's kernel.
+``observe.c``).
 """
 
 from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Mapping
 
 from _acme.importing import search_path, versions
 from _acme.importing.places import Places
@@ -26,30 +25,18 @@ class LoadedPackages:
     def __init__(self, places: Places, startup_modules: set[str]) -> None:
         self._places = places
         self._startup_modules = startup_modules | search_path.startup_modules
-        self._in_kernel: Mapping[str, str] = {}
-        #: The packages whose version is not the one that the kernel has loaded.
-        self.mismatches: list[dict[str, str]] = []
         self._names: set[str] = set()
         self._count = 0
         #: The top-level names that need no further record.
         self._packages = set(OWN_PACKAGES)
-        self._versions = versions.Versions()
-        self._loaded_versions: dict[str, str] = {}
         #: The records of all maps, and how many of them the current map has got.
         self._records: list[Record] = []
         self._reported_count = 0
 
-    def begin_map(self, in_kernel: Mapping[str, str]) -> None:
+    def begin_map(self) -> None:
         """The modules that earlier maps have left are reported again, but not examined again."""
-        self._in_kernel, self.mismatches = in_kernel, []
         self._names.intersection_update(sys.modules)
         self._count = self._reported_count = 0
-        for name, version in self._loaded_versions.items():
-            self._compare(name, version)
-
-    def _compare(self, name: str, version: str) -> None:
-        if (in_kernel := self._in_kernel.get(name, version)) != version:
-            self.mismatches.append({"name": name, "inCall": version, "inKernel": in_kernel})
 
     def scan(self) -> list[Record]:
         """Returns records for the new packages, and for the user's modules that have no source."""
@@ -66,14 +53,10 @@ class LoadedPackages:
                 if place and self._places.is_installed_package(place):
                     self._packages.add(package)
                     found.append(("I", place, ""))
-            members = versions.members_of(modules[name])
-            path = members.get("__file__")
-            if not isinstance(path, str):
+            path = versions.members_of(modules[name]).get("__file__")
+            if not isinstance(path, str) or path.endswith(".py"):
                 continue
-            if version := self._versions.of(name, members):
-                self._loaded_versions[name] = version
-                self._compare(name, version)
-            elif not path.endswith(".py") and self._places.is_users_module(os.path.abspath(path)):
+            if self._places.is_users_module(os.path.abspath(path)):
                 if version := records.version_of(path):
                     found.append(("C" + version, self._places.absolute(path), ""))
         self._names = set(modules)

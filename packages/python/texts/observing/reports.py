@@ -11,7 +11,6 @@ import os
 import resource
 import sys
 import time
-from collections.abc import Mapping
 from typing import Any
 
 from _acme.importing.places import Places
@@ -24,9 +23,7 @@ from _acme.observing.records import Record
 class Reports:
     """Builds the reports of one map. Call ``begin`` before each call, and ``take`` after it."""
 
-    def __init__(
-        self, observer: Observer, stored: Any, in_kernel: Mapping[str, str], library: native.Library
-    ) -> None:
+    def __init__(self, observer: Observer, stored: Any, library: native.Library) -> None:
         self._observer = observer
         self._library = library
         self._is_first = True
@@ -34,7 +31,7 @@ class Reports:
         if observer.packages is None:
             observer.packages = LoadedPackages(observer.places, observer.startup_modules)
         self._packages = observer.packages
-        self._packages.begin_map(in_kernel)
+        self._packages.begin_map()
         #: The hash of each imported module of the user's by path, or None if it was stored.
         self.modules: dict[str, str | None] = {}
         self._counters = _open_counters()
@@ -72,8 +69,6 @@ class Reports:
             self._is_first = False
             report.update(project=self._observer.places.project, hasLibrary=self._library.is_loaded)
             report["version"] = sys.version.split()[0]
-        if self._packages.mismatches:
-            report["mismatches"], self._packages.mismatches = self._packages.mismatches, []
         if caches := self._observer.caches.take():
             report["caches"] = caches
         if not has_result and (ALTERED, "", "") not in events and records.LOST not in events:

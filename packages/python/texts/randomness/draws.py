@@ -14,6 +14,7 @@ from __future__ import annotations
 import _random
 import collections
 import contextlib
+import functools
 import hashlib
 import itertools
 import pickle
@@ -178,12 +179,48 @@ class TorchWatch(Watch):
         return bool(self.generator.initial_seed() != self._seed)
 
 
+class SamplerWatch(Watch):
+    """A quasi-random sampler counts its points. Choosing a position counts as seeding it."""
+
+    #: The samplers whose position a call has chosen, by id.
+    _positioned: set[int] = set()
+
+    def __init__(self, generator: Any) -> None:
+        super().__init__(generator)
+        kind: Any = type(generator)
+        self._note_positioning(kind)
+        self._positioned.discard(id(generator))
+
+    @classmethod
+    @functools.cache
+    def _note_positioning(cls, kind: type) -> None:
+        def noting(method: Callable[..., Any]) -> Callable[..., Any]:
+            @functools.wraps(method)
+            def position(sampler: Any, *args: Any, **keywords: Any) -> Any:
+                cls._positioned.add(id(sampler))
+                return method(sampler, *args, **keywords)
+
+            return position
+
+        for name in ("reset", "fast_forward"):
+            setattr(kind, name, noting(getattr(kind, name)))
+
+    def state(self) -> Any:
+        return int(self.generator.num_generated)
+
+    def end(self) -> bool:
+        is_positioned = id(self.generator) in self._positioned
+        self._positioned.discard(id(self.generator))
+        return is_positioned
+
+
 WATCHES: dict[str | None, type[Watch]] = {
     "random.Random": StandardWatch,
     "numpy.random.RandomState": RandomStateWatch,
     "numpy.random.Generator": GeneratorWatch,
     "numpy.random.SeedSequence": SeedSequenceWatch,
     "torch.Generator": TorchWatch,
+    **dict.fromkeys(generators.QUASI_RANDOM, SamplerWatch),
 }
 
 

@@ -19,7 +19,14 @@ MODULES = {
     "random": ("Random",),
     "numpy.random": ("RandomState", "Generator", "SeedSequence"),
     "torch": ("Generator",),
+    "scipy.stats._qmc": ("Sobol", "Halton"),
+    "torch.quasirandom": ("SobolEngine",),
 }
+#: The kinds whose numbers follow from a position in a sequence, and not from a state.
+QUASI_RANDOM = (
+    *("scipy.stats._qmc.Sobol", "scipy.stats._qmc.Halton"),
+    "torch.quasirandom.SobolEngine",
+)
 #: Among a call's references, the number of earlier calls with equal arguments.
 REPEAT = "(repeat)"
 
@@ -35,6 +42,8 @@ def kind_of(value: Any) -> str | None:
     """Returns a name such as ``torch.Generator``, or None if the value is no generator."""
     kind = type(value)
     if kind.__name__ in _NAMES:
+        # `global_generators.py` observes a generator through a subclass.
+        kind = vars(kind).get("stands_for", kind)
         for module in MODULES:
             if loaded(module, kind.__name__) is kind:
                 return f"{module}.{kind.__name__}"
@@ -43,9 +52,10 @@ def kind_of(value: Any) -> str | None:
 
 def can_split(value: Any) -> bool:
     """Whether calls can get their own streams from a value. A ``SeedSequence`` is excluded: it is a
-    seed, with which calls may want to draw the same numbers.
+    seed, with which calls may want to draw the same numbers. So are quasi-random samplers, whose
+    points are spread evenly only if they are consecutive.
     """
-    return kind_of(value) not in (None, "numpy.random.SeedSequence")
+    return kind_of(value) not in (None, "numpy.random.SeedSequence", *QUASI_RANDOM)
 
 
 def state_of(generator: Any) -> Any:
@@ -89,9 +99,13 @@ def call_key(references: Mapping[str, str]) -> str:
     return digest(dict(references))
 
 
+def seed_of(root: str, key: str) -> int:
+    return int(digest([root, key]), 16)
+
+
 def start_stream(generator: Any, root: str, key: str) -> None:
     """Seeds a generator for the call with this key. ``root`` is the digest of its parent."""
-    seed = int(digest([root, key]), 16)
+    seed = seed_of(root, key)
     kind = kind_of(generator)
     if kind == "random.Random":
         generator.seed(seed)

@@ -1,8 +1,9 @@
 """Gives each call its own stream of random numbers; see ``Streams``.
 
 Every process imports the user's modules anew, so all would draw the same numbers from a generator
-that an import creates, or from a global one that it seeds. Before each call, these generators are
-therefore set to a state of that call. ``archive.py`` does the same for a notebook's generators.
+that an import creates. Before each call, these generators are therefore set to a state of that
+call. ``global_streams.py`` does the same for the global generators, and ``archive.py`` for a
+notebook's.
 """
 
 from __future__ import annotations
@@ -15,14 +16,8 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 from _acme.importing import modules
-from _acme.randomness import draws, generators
-
-#: The module and variable of each global generator.
-GLOBAL_GENERATORS = (
-    ("random", "_inst"),
-    ("numpy.random.mtrand", "_rand"),
-    ("torch", "default_generator"),
-)
+from _acme.randomness import draws, generators, global_generators
+from _acme.randomness.global_streams import GlobalStreams
 
 
 class Parent(NamedTuple):
@@ -58,6 +53,12 @@ class Streams:
         self._key: Callable[[], str] | None = None
         self._clones = _Clones()
         self.draws = draws.Draws(self._objects, self._names)
+        seeds = (pickled or {}).get("seeds", {})
+        self._globals = GlobalStreams(seeds, self._map_number) if self._is_on else None
+
+    def close(self) -> None:
+        if self._globals is not None:
+            self._globals.close()
 
     @contextlib.contextmanager
     def importing(self) -> Iterator[None]:
@@ -77,16 +78,19 @@ class Streams:
             modules.around_import(name, self._begin_import)
 
     def begin_call(self, key: Callable[[], str]) -> None:
-        if self._is_on:
-            self._key = key
+        if self._globals is not None:
+            self._key = key = _once(key)
+            self._globals.begin_call(key)
             self._start(self._parents.values())
             self.draws.begin_call()
 
-    def end_call(self) -> None:
+    def end_call(self) -> list[str]:
+        """Returns the modules from whose global generators the call has drawn."""
         self.draws.end_call()
         self._key = None
         for parent in self._clones.end():
             self.draws.report(parent.name, str(parent.root))
+        return self._globals.end_call() if self._globals else []
 
     def add_copies(self, parents: Iterable[tuple[Any, ...]]) -> None:
         """Takes the generators that the running call has got from the notebook."""
@@ -100,7 +104,6 @@ class Streams:
         if self._key is None or not (started := list(parents)):
             return
         key = self._key()
-        self._key = lambda: key
         for parent in started:
             assert parent.root is not None
             generators.start_stream(parent.generator, parent.root, key)
@@ -109,33 +112,27 @@ class Streams:
     def _begin_import(self) -> Callable[[], None]:
         """Returns the function to call when the import has ended."""
         self._is_importing = True
-        shared = _global_generators() if self._is_on else []
-        watches = {id(one): draws.begin_watch(one) for one in shared}
+        if self._globals is not None:
+            self._globals.begin_import()
 
         def end() -> None:
             self._is_importing = False
-            if self._is_on:
-                # A watch changes the class of a generator, so end them all first.
-                ended = {key: one.end() for key, one in watches.items() if one is not None}
-                now = _global_generators()
-                self._adopt([x for x in now if (ended[id(x)] if id(x) in ended else _is_seeded(x))])
+            if self._globals is not None:
+                self._globals.end_import()
+                self._adopt()
 
         return end
 
-    def _adopt(self, seeded: list[Any]) -> None:
-        """Registers the generators that get streams: those in the user's modules, and the global
-        ones in ``seeded``.
-        """
-        found = {id(one): ("", one) for one in seeded}
+    def _adopt(self) -> None:
+        """Registers the generators in the user's modules, which get streams."""
+        found: dict[int, tuple[str, Any]] = {}
+        known = {*self._parents, *map(id, _global_generators())}
         for name, value in self._variables():
-            if generators.can_split(value) and id(value) not in self._parents:
+            if generators.can_split(value) and id(value) not in known:
                 found.setdefault(id(value), (name, value))
-        for one in _global_generators():
-            if not any(one is other for other in seeded):
-                found.pop(id(one), None)
         for key, (name, value) in found.items():
             root = generators.digest([generators.state_of(value), self._map_number])
-            self._parents[key] = Parent(name, value, root, _pickled(value) if name else None)
+            self._parents[key] = Parent(name, value, root, _pickled(value))
         self._start(self._parents[key] for key in found)
 
     def _variables(self) -> Iterator[tuple[str, Any]]:
@@ -199,6 +196,18 @@ class _Clones:
         return pickle.loads(parent.original or b"")
 
 
+def _once(key: Callable[[], str]) -> Callable[[], str]:
+    """Like ``functools.cache``, whose set-up would show in the time of a short call."""
+    known: list[str] = []
+
+    def cached() -> str:
+        if not known:
+            known.append(key())
+        return known[0]
+
+    return cached
+
+
 def _pickled(generator: Any) -> bytes | None:
     """Older versions of PyTorch can neither pickle nor copy a generator."""
     with contextlib.suppress(Exception):
@@ -207,19 +216,7 @@ def _pickled(generator: Any) -> bytes | None:
 
 
 def _global_generators() -> list[Any]:
-    found = (generators.loaded(*place) for place in GLOBAL_GENERATORS)
-    return [one for one in found if generators.can_split(one)]
-
-
-def _is_seeded(generator: Any) -> bool:
-    """Guesses whether a global generator was seeded. It could not be watched, because its library
-    was loaded by the same import.
-    """
-    if generator is generators.loaded("torch", "default_generator"):
-        # PyTorch's own seed has 53 or 64 random bits.
-        return bool(generator.initial_seed() < 2**32)
-    is_numpy = generators.kind_of(generator) == "numpy.random.RandomState"
-    return is_numpy and generator._bit_generator._seed_seq is None
+    return list(map(global_generators.generator_of, global_generators.MODULES))
 
 
 def _names_in_functions(code: types.CodeType) -> Iterator[str]:

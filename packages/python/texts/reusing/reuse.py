@@ -79,7 +79,7 @@ class Reuse:
         self._held: str | None = None
         #: The files of the user's modules that earlier maps have imported.
         self._imported_before: set[str] = set()
-        self._has_served = False
+        self.has_served = False
         #: How many installed modules there were when their objects were frozen.
         self._frozen_count = 0
         # Modules that were loaded without the import hooks, such as `sitecustomize`, stay too.
@@ -96,7 +96,7 @@ class Reuse:
     @contextlib.contextmanager
     def setting_up(self) -> Iterator[None]:
         """Surrounds the set-up of libraries and the initializer."""
-        is_checked = self.is_strict and self._has_served
+        is_checked = self.is_strict and self.has_served
         end = self.repeats.begin(set_up.FILENAME, self._installed) if is_checked else None
         yield
         if end is not None:
@@ -118,7 +118,7 @@ class Reuse:
                 return True
             entry = entry.tb_next
         # A library may refuse to register a name twice.
-        is_refused = self._has_served and isinstance(error, set_up.SetUpError)
+        is_refused = self.has_served and isinstance(error, set_up.SetUpError)
         return is_refused or self.repeats.has_failed
 
     def unload(self, imported: dict[str, str | None]) -> str | None:
@@ -132,7 +132,7 @@ class Reuse:
         if reason := self._persistent_change(imported):
             return reason
         self._imported_before.update(imported)
-        self._has_served = True
+        self.has_served = True
         markers = self._mark_modules() if self.is_strict else {}
         with self._collecting_garbage():
             self._unload()
@@ -317,7 +317,7 @@ def _seed_generators() -> None:
     if "numpy.random" in sys.modules:
         sys.modules["numpy.random"].seed()
     if "torch" in sys.modules:
-        sys.modules["torch"].default_generator.seed()
+        sys.modules["torch"].seed()
     if numba := sys.modules.get("numba._helperlib"):
         for state in (numba.rnd_get_py_state_ptr(), numba.rnd_get_np_state_ptr()):
             numba.rnd_seed(state, os.urandom(NUMBA_SEED_BYTES))

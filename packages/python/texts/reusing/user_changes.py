@@ -15,6 +15,7 @@ import warnings
 from collections.abc import Callable
 from typing import Any
 
+from _acme.exemptions.settings import OF_NONE, role_of
 from _acme.importing import modules
 from _acme.importing.places import OWN_FOLDER, PACKAGE_FOLDER
 from _acme.kernel import settings
@@ -114,11 +115,11 @@ def is_in_package(path: str) -> bool:
 
 
 def settings_of(name: str) -> settings.Values:
-    """The settings that can affect results or plots. Empty for a version that has other ones."""
+    """The settings that can affect any result. Empty for a version that has other ones."""
     library = settings.LIBRARIES[name]
     with contextlib.suppress(Exception):
         values = library.read(sys.modules[name])
-        kept = [key for key in values if library.counts(key) or name == "matplotlib"]
+        kept = [key for key in values if role_of(name, key) != OF_NONE]
         return {key: repr(values[key]) for key in kept}
     return {}
 

@@ -61,6 +61,8 @@ class Answers:
             # write, and would be attributed to the call.
             if calls.reports and (files := calls.reports.take(is_call and "failed" not in details)):
                 details["files"] = files
+            if calls.notebook and (settings := calls.notebook.settings.take()):
+                details.setdefault("files", {})["settings"] = settings
             if request["op"] == "unload":
                 self._usage.forget()
             answer_bytes = len(result.body) + sum(map(len, result.buffers))

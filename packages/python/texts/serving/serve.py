@@ -130,8 +130,7 @@ class Calls:
         else:
             debugger.refuse_breakpoints()
         module = self._set_up_imports(spec)
-        in_kernel = spec.get("pickled", {}).get("versions", {})
-        self.reports = Reports(self._observer, self._finder, in_kernel, self._library)
+        self.reports = Reports(self._observer, self._finder, self._library)
         self.streams = Streams(module, spec)
         self.warned = Warned(spec.get("pickled", {}).get("warningFilters", ()))
         self._choose_function({**spec, "module": module})
@@ -159,6 +158,7 @@ class Calls:
         if self.notebook is not None:
             self.notebook.close()
         self.warned.close()
+        self.streams.close()
         self._function = self.notebook = self.streams = self.warned = None
         self._pickles = []
         reason: str | None = self.reuse.unload(self.reports.modules)
@@ -191,7 +191,10 @@ class Calls:
             from _acme.storing import pickled
 
             setting_up = self.reuse.setting_up if self.reuse else contextlib.nullcontext
-            self.notebook = notebook.Function(spec, self.streams, setting_up)
+            # A spare's packages are those of this function, but an earlier map's need not be.
+            has_served = self.reuse is not None and self.reuse.has_served
+            unused = set(sys.modules) if has_served else self._observer.startup_modules
+            self.notebook = notebook.Function(spec, self.streams, setting_up, unused)
             stored = pickled.Results(results, spec).stored
         else:
             stored = results.stored
@@ -244,7 +247,9 @@ class Calls:
         finally:
             self.seconds = time.perf_counter() - start
             self.warned.end_call()
-            self.streams.end_call()
+            drawn = self.streams.end_call()
+            if self.notebook is not None:
+                self.notebook.settings.add_draws(drawn)
         if self.reuse is not None:
             # A bare `except` may have caught the error of a repeated import.
             self.reuse.repeats.confirm()

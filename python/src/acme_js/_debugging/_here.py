@@ -76,6 +76,8 @@ class LocalCalls:
             arguments = [*map(copied, args)], {k: copied(one) for k, one in keywords.items()}
             if self._pickled is not None:
                 self._pickled.start_streams(position, memo)
+                if self._isolates:
+                    restoring.enter_context(self._pickled.global_streams(position))
             yield function, arguments
 
     def _stays(self, value: Any) -> bool:

@@ -24,43 +24,16 @@ from typing import Any
 
 import numpy
 
+from _acme.exemptions.objects import CACHES
 from acme_js._fingerprints._libraries import State, ancestry
 from acme_js._pickling._reducers import is_as_loaded, mpmath_home
 
 #: What ``__reduce__`` returns.
 Reduced = tuple[Any, ...]
 
-#: The attributes to leave out of a pickled state, also for subclasses.
-_CACHES = {
-    "numpy.vectorize": {"_ufunc"},
-    "scipy._spbase": {"_has_canonical_format", "_has_sorted_indices", "has_canonical_format"},
-    "scipy._QhullUser": {
-        "_transform",
-        "_vertex_to_simplex",
-        "_vertex_neighbor_vertices",
-        "_vertices",
-    },
-    # This generator is unused: samples come from the generator of `_dist`.
-    "scipy.matrix_t_frozen": {"_random_state"},
-    "scipy.UnivariateDistribution": {"_support_cache", "_method_cache", "_constant_cache"},
-    "sklearn.MultiLabelBinarizer": {"_cached_dict"},
-    "sklearn._VectorizerMixin": {"_stop_words_id"},
-    "pandas.ExtensionDtype": {"_cache"},
-    "pandas.PandasObject": {"_cache"},
-    "pandas.BaseWindow": {"_cache"},
-    "pandas.BaseGrouper": {"_cache"},
-    "pandas.Grouping": {"_cache"},
-    "xarray.Dataset": {"_cache", "_close"},
-    "xarray.DataArray": {"_cache", "_close"},
-    "matplotlib.CallbackRegistry": {"_cid_gen"},
-    "matplotlib.Colormap": {"_isinit", "_lut"},
-    "networkx.Graph": {"adj", "succ", "pred", "nodes", "edges", "degree", "in_edges", "out_edges"},
-    "joblib.MemorizedFunc": {"func_id", "_func_code_info", "__annotations__"},
-}
-
 
 def without_caches(value: Any, state: State) -> State:
-    caches = {name for one in ancestry(type(value)) for name in _CACHES.get(one, ())}
+    caches = {name for one in ancestry(type(value)) for name in CACHES.get(one, ())}
     kept = {name: one for name, one in state.items() if name not in caches}
     for name in ancestry(type(value)):
         if name in _CORRECTIONS:

@@ -10,6 +10,7 @@ import types
 from collections.abc import Container, Iterable
 from typing import Any
 
+from _acme.exemptions.objects import TIME_COLUMNS
 from _acme.pickling import definitions
 from acme_js._fingerprints._libraries import ancestry
 
@@ -20,7 +21,6 @@ EFFORT = frozenset(_READERS)
 
 #: These draw other random numbers with another ``n_jobs``.
 _DEPEND_ON_N_JOBS = ("sklearn.LatentDirichletAllocation", "sklearn.MDS")
-_TIME_COLUMNS = ("mean_fit_time", "std_fit_time", "mean_score_time", "std_score_time")
 
 
 def without_effort(value: Any, reduced: Any, ignored: Container[str]) -> tuple[Any, set[str]]:
@@ -36,7 +36,7 @@ def without_effort(value: Any, reduced: Any, ignored: Container[str]) -> tuple[A
         dropped.add(N_JOBS)
     if TIMES in ignored and "sklearn.BaseSearchCV" in names and "cv_results_" in state:
         columns = state["cv_results_"].items()
-        state["cv_results_"] = {name: one for name, one in columns if name not in _TIME_COLUMNS}
+        state["cv_results_"] = {name: one for name, one in columns if name not in TIME_COLUMNS}
         state.pop("refit_time_", None)
         dropped.add(TIMES)
     return (*reduced[:2], state, *reduced[3:]), dropped

@@ -11,12 +11,11 @@ import copyreg
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from _acme.exemptions.objects import INCIDENTAL
 from acme_js._fingerprints import _caches
 
 #: The entries of a longer list or dict are not named.
 DETAIL_ENTRIES = 100
-#: Attributes that do not affect the behaviour of a class, module or object.
-_INCIDENTAL = {"__doc__", "__firstlineno__", "__static_attributes__", "__file__"}
 
 #: The step from an object to one of its parts, such as ``.rate`` or ``[0]``, and that part.
 Field = tuple[str, Any]
@@ -43,7 +42,7 @@ def reduced_fields(value: Any, reduced: Any) -> Iterator[Field]:
 
 def attributes_of(state: Mapping[str, Any]) -> Iterator[Field]:
     for name, value in state.items():
-        if name not in _INCIDENTAL:
+        if name not in INCIDENTAL:
             yield name if name.startswith(("[", "?")) else f".{name}", value
 
 

@@ -14,8 +14,8 @@ from typing import Any, NamedTuple
 
 import numpy
 
+from _acme.exemptions.settings import OF_ALL, role_of
 from _acme.joblib_call import JoblibCall
-from _acme.kernel.settings import LIBRARIES
 from acme_js._arguments import Calls
 from acme_js._fingerprints import _estimators
 from acme_js._fingerprints._digests import joined
@@ -56,7 +56,8 @@ class MapFingerprints:
             f"the setting {key} of {name}": self.found.of(key, value).digest
             for name, values in settings.items()
             for key, value in values.items()
-            if LIBRARIES[name].counts(key)
+            # Matplotlib is often loaded only for the program's plots: see `_surroundings.py`.
+            if role_of(name, key) == OF_ALL and name != "matplotlib"
         }
 
     def _initializer_roots(self) -> dict[str, Any]:

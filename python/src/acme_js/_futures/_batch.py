@@ -20,6 +20,7 @@ import numpy
 from _acme.kernel.archive import BUNDLE_SUFFIX, linked_entry
 from acme_js._arguments import Calls
 from acme_js._fingerprints._digests import joined
+from acme_js._migrations import _adoption
 from acme_js._pickling._archive_stores import MemoryArchive
 from acme_js._pickling._labels import LABEL_ENTRIES, labels_of
 from acme_js._pickling._objects import PickledMap
@@ -56,7 +57,7 @@ class Batch:
     """Calls of one function, with the state that the program had when they were submitted.
 
     ``used_generators`` has the random generators of earlier calls by id, and gets those of these.
-    It is None if calls are to get plain copies.
+    It is None if calls are to get plain copies. ``stored`` finds the function of a run by its name.
     """
 
     def __init__(
@@ -66,10 +67,14 @@ class Batch:
         calls: Calls,
         initializer: tuple[Any, Any],
         used_generators: dict[int, Any] | None,
+        stored: Callable[[str], dict[str, Any] | None] = lambda _: None,
     ) -> None:
         self.name, self.calls = name, calls
         self.pickled = pickled = PickledMap.of(function, name, calls, initializer)
-        pickled.surroundings.refuse_differences()
+        surroundings = pickled.surroundings
+        if surroundings.unsent and (earlier := stored(name)):
+            surroundings.waived = _adoption.waived(earlier, surroundings) or []
+        surroundings.refuse_differences()
         if used_generators is not None:
             pickled.split_generators(None, used_generators)
         self.archive = MemoryArchive()
@@ -81,6 +86,8 @@ class Batch:
         self.is_code = not isinstance(function, types.MethodType) and not (
             getattr(function, "__closure__", None) or name == "lambda"
         )
+        if not self.is_code:
+            pickled.run_parts = {_VERSION: pickled.code_parts[_VERSION]}
         modules = pickled.found.users_modules
         #: The time and size of each module file of the user's. A reload changes no fingerprint.
         self.stamps = {name: _stamp(path) for name, path in modules.files.items()}
@@ -174,9 +181,6 @@ class Batch:
         """Describes the map that begins with this batch. ``where`` locates its archive."""
         request = self.pickled.request
         pickled = {**request["pickled"], **where}
-        if not self.is_code:
-            version = {_VERSION: self.pickled.code_parts[_VERSION]}
-            pickled["parts"] = {**version, **self.pickled.other_parts()}
         return {**request, "name": name, "arguments": [], "pickled": pickled}
 
     def origin(self) -> Origin:

@@ -101,15 +101,16 @@ class GrowingMaps:
                 raise self._queue.lost
             # Node starts while the first calls are pickled.
             self._connect()
-            batch = Batch(function, name, calls, self._initializer, self._used_generators)
+            used = self._used_generators
+            batch = Batch(function, name, calls, self._initializer, used, self._stored)
             self._examine(batch.pickled)
-            used = self._used_generators or {}
+            used = used or {}
             for key in list(itertools.islice(used, max(len(used) - GENERATORS_MAX, 0))):
                 del used[key]
+            growing, is_stored = self._map_for(batch), bool(self._folder)
             for text in set(batch.pickled.warnings) - self._warnings:
                 self._warnings.add(text)
                 warn(text)
-            growing, is_stored = self._map_for(batch), bool(self._folder)
             pickled = [
                 batch.call(at, growing.origin, is_stored, self._sent_bytes)
                 for at in range(calls.count)
@@ -160,6 +161,12 @@ class GrowingMaps:
         request = {"op": "place", "function": function, "isHeld": True, **wish}
         return self._connect().ask(request)[1]
 
+    def _stored(self, name: str) -> Any:
+        """Returns the function of the run with this name, if there is one."""
+        if not self._folder or not os.path.exists(self._folder):
+            return None
+        return self._connect().ask({"op": "stored", "function": name, "outputDir": self._folder})[1]
+
     def _map_for(self, batch: Batch) -> _Map:
         """Returns a map that can take this batch, and starts one if there is none."""
         key = batch.name if self._folder else "", batch.context
@@ -192,6 +199,7 @@ class GrowingMaps:
         if self._folder:
             self._run_counts[name] += 1
             name += f"_{self._run_counts[name]}" * (self._run_counts[name] > 1)
+            batch.pickled.adopt(self._stored(name), self._folder, {})
             place = self._place(name, outputDir=self._folder)
             options = {**options, "outputDir": place["folder"]}
             files = archive.write(place["objects"], options.get("fsync", True))

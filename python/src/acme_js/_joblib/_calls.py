@@ -14,6 +14,7 @@ import uuid
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
+from _acme.exemptions.objects import CALLBACK_PARAMETERS, PROGRESS_PARAMETERS
 from _acme.joblib_call import BOOKKEEPING, CALLBACKS, CONTEXT, FUNCTION, ORDER, Absent, JoblibCall
 from acme_js._arguments import Column, Columns, parameters_of, positional_names
 from acme_js._pickling._objects import PickledMap
@@ -23,10 +24,6 @@ Item = tuple[Any, Sequence[Any], dict[str, Any]]
 #: Takes the results of a batch, or the exception that ``Parallel`` is to raise.
 Callback = Callable[[Iterable[Any] | BaseException], None]
 
-#: The parameters of scikit-learn's own functions that do not affect their results.
-_COUNTERS = ("split_progress", "candidate_progress", "tree_idx", "n_trees", "verbose")
-#: These hold times, random ids and the whole search, and serve only to call the callbacks.
-_CONTEXTS = ("callback_ctx", "caller")
 #: What scikit-learn's wrapper of a function passes to workers.
 _WRAPPED = ("config", "warning_filters")
 
@@ -107,7 +104,7 @@ def unseeded_objects() -> Iterator[str]:
 
 def is_context(function: Any, keyword: str) -> bool:
     """Whether an argument only serves scikit-learn to call its callbacks."""
-    return keyword in _CONTEXTS and (_is_wrapper(function) or _is_sklearn(function))
+    return keyword in CALLBACK_PARAMETERS and (_is_wrapper(function) or _is_sklearn(function))
 
 
 def _sees_order(function: Any) -> bool:
@@ -123,11 +120,12 @@ def _is_wrapper(function: Any) -> bool:
 
 
 def _take_bookkeeping(row: dict[str, Any]) -> dict[str, Any]:
-    taken = {name: row.pop(name) for name in (*_COUNTERS, *_CONTEXTS) if name in row}
+    names = (*PROGRESS_PARAMETERS, *CALLBACK_PARAMETERS)
+    taken = {name: row.pop(name) for name in names if name in row}
     callbacks = getattr(taken.get("callback_ctx"), "_callbacks", None)
     if callbacks == [] and "caller" in taken:
         # A context refers to those of all other calls, so each call would store them all.
-        taken.update(dict.fromkeys(_CONTEXTS))
+        taken.update(dict.fromkeys(CALLBACK_PARAMETERS))
     # A callback of the user's may stop a fit early.
     if own := [one for one in callbacks or () if not _is_sklearn(type(one))]:
         row[CALLBACKS] = own

@@ -82,7 +82,7 @@ class StoredCalls(ParallelCalls):
             except AcmeError as error:
                 raise self._raised(error)  # noqa: B904
             values = pmap.all_results()
-        values = _unfinished_fits.unmarked(values)
+        values = _unfinished_fits.unmarked(values, self._options)
         for value, callback in zip(values, self._callbacks.values(), strict=True):
             callback([value])
 
@@ -112,6 +112,8 @@ class _BlockMap(ParallelMap):
 
     #: With joblib's own backends, each call gets a copy in the same state.
     _splits_generators = False
+    #: And a copy of each container, without an error.
+    _refuses_lost_writes = False
     #: Its run, set once the map is written. Reads raise if another map has replaced it.
     step: Run
 
@@ -134,7 +136,7 @@ class _BlockMap(ParallelMap):
             if answer["moves"]:
                 pickled.request.pop("former", None)
                 stored = connection.ask({"op": "stored", **self._place(options)}, Display())
-                pickled.continue_from(stored)
+                pickled.continue_from(stored, options["output_dir"])
         if answer["takesOtherInputs"] and not options.get("update"):
             self.extras["resume"] = {"update": True, "isRepeat": True}
         pickled.elsewhere = folder.arrays
@@ -265,4 +267,4 @@ class _Stream(Display):
             _unfinished_fits.repeat(self._map)
             self._values.clear()
             [value] = self._map.results_from(position, position + 1)
-        yield from _unfinished_fits.unmarked([value])
+        yield from _unfinished_fits.unmarked([value], self._map._options)

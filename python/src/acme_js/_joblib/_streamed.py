@@ -195,4 +195,8 @@ class StreamedCalls(ParallelCalls):
             failure = MapError(str(error))
             failure._first_error = {"code": error.code}
             error = for_joblib(failure, self._timeout)
-        callback(error or _unfinished_fits.unmarked([future.result()]))
+        try:
+            outcome = error or _unfinished_fits.unmarked([future.result()], self._options)
+        except AcmeError as lack:
+            outcome = lack
+        callback(outcome)

@@ -1,8 +1,8 @@
 """Repeats scikit-learn fits that ran out of memory in an earlier attempt.
 
 scikit-learn scores such a fit as failed, so its call succeeds and the result is stored. The
-``Parallel`` that made the call gets that result, as with any backend. A later one computes it
-again.
+``Parallel`` that made the call raises, or gets that result if any backend would have given it. A
+later one computes it again.
 
 The worker wraps such a result in a marker with the id of its attempt. ``is_unfinished`` tests the
 marker, ``repeat`` computes those calls again, and ``unmarked`` unwraps results for the caller.
@@ -11,10 +11,12 @@ marker, ``repeat`` computes those calls again, and ``unmarked`` unwraps results 
 from __future__ import annotations
 
 import json
+import math
 from typing import Any
 
-from _acme.joblib_call import CONTEXT, OUT_OF_MEMORY, VALUE
-from acme_js._errors import warn
+from _acme.joblib_call import CONTEXT, LIMIT, OUT_OF_MEMORY, VALUE
+from _acme.kernel.scored_failures import memory_limit
+from acme_js._errors import AcmeError, warn
 from acme_js._map import ParallelMap
 from acme_js._migrations._unmarked_fits import has_lacked_memory
 from acme_js._run import Run
@@ -44,14 +46,23 @@ def _call_numbers(run: Run) -> list[int]:
     return [json.loads(line)["call"] for line in "".join(texts).split("\n") if line]
 
 
-def unmarked(results: list[Any]) -> list[Any]:
-    """Unwraps the results that are marked as out of memory, and warns if there are any."""
-    if count := sum(map(_is_marked, results)):
-        calls = f"{count} of {len(results)} calls" if len(results) > 1 else "a call"
-        warn(
-            f"memory ran out in {calls}, which scikit-learn has scored as NaN: run the block again "
-            "with a larger mem_per_call, and it repeats them"
-        )
+def unmarked(results: list[Any], options: dict[str, Any]) -> list[Any]:
+    """Unwraps the results that are marked as out of memory. ``options`` are those of their map.
+
+    Raises if the limit was that of a worker, since a loop here might have had a score. Otherwise it
+    would have had the same NaN, and there is only a warning.
+    """
+    if marked := list(filter(_is_marked, results)):
+        calls = f"{len(marked)} of {len(results)} calls" if len(results) > 1 else "a call"
+        what = f"memory ran out in {calls}, which scikit-learn has scored as NaN"
+        has_limit = any(options.get(one) is not None for one in ("mem_per_call", "mem_per_worker"))
+        if has_limit or any(one.get(LIMIT, math.inf) < memory_limit() for one in marked):
+            raise AcmeError(
+                f"{what}: run the block again with a larger mem_per_call, and it repeats them, or "
+                "leave out the parameters that need so much",
+                "OUT_OF_MEMORY",
+            )
+        warn(f"{what}: run the block again with more memory, and it repeats them")
     return [one[VALUE] if _is_marked(one) else one for one in results]
 
 

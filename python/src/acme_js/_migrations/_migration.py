@@ -18,6 +18,7 @@ import contextlib
 import types
 from typing import Any, NamedTuple
 
+from _acme.exemptions.settings import OF_ALL, role_of
 from _acme.kernel.settings import LIBRARIES
 from acme_js._fingerprints._map_fingerprints import MapFingerprints, Settings
 from acme_js._generators import with_states
@@ -101,8 +102,7 @@ def _format_of_results(stored: dict[str, Any]) -> int:
 
 def _was_sent(name: str, values: dict[str, Any], began: int) -> bool:
     """Whether the format ``began`` sent this library's settings, or none of them counts."""
-    library = LIBRARIES[name]
-    return library.since <= began or not any(map(library.counts, values))
+    return LIBRARIES[name].since <= began or all(role_of(name, one) != OF_ALL for one in values)
 
 
 def _former_fingerprints(

@@ -6,19 +6,22 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import keyword
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
-from _acme.randomness import generators
+from _acme.randomness import generators, global_generators
 from acme_js._arguments import Calls
 from acme_js._fingerprints._map_fingerprints import MapDefinition, fingerprint_map
-from acme_js._generators import Children, SharedGenerators, key_of_call
+from acme_js._generators import Children, SharedGenerators, key_of_call, with_states
+from acme_js._migrations import _adoption
 from acme_js._migrations._migration import FORMAT, migrate
 from acme_js._pickling._archive import ArchiveWriter
 from acme_js._pickling._archive_stores import FolderArchive, MemoryArchive
 from acme_js._pickling._labels import describe_arguments
+from acme_js._program._lost_writes import only_written
 from acme_js._program._surroundings import Surroundings
 
 #: A captured variable larger than this causes a warning.
@@ -39,6 +42,8 @@ class PickledMap:
         self.warnings: list[str] = []
         #: Folders of other runs, by the name of a large buffer that each has. Writing adds to it.
         self.elsewhere: dict[str, str] = {}
+        #: Those of ``code_parts`` that identify the run's code.
+        self.run_parts = self._map.code_parts
         self.surroundings = Surroundings(found, function, initializer[0])
         self.warnings += [
             f"{name} uses the variable {variable} ({size / 1e6:.0f} MB), which is stored with the "
@@ -69,7 +74,7 @@ class PickledMap:
     def request(self) -> dict[str, Any]:
         """The map's description for ``acme serve``. Most ``Executor`` batches never need it."""
         found, (_, name, calls, initializer) = self.found, self._map.definition
-        pickled = {
+        pickled: dict[str, Any] = {
             "format": FORMAT,
             "parts": self._parts(),
             "details": found.details,
@@ -83,12 +88,17 @@ class PickledMap:
             "packages": found.packages(initializer[0]),
             "names": found.names(),
             "variableNames": sorted(found.variable_names),
+            "settings": self.surroundings.call_settings(),
             "folder": "",
             "files": [],
         }
         if self.generators is not None:
             names = [one for one, *_ in self.generators.split]
             pickled["streams"] = {"mapNumber": self.generators.map_number, "generators": names}
+            pickled["seeds"] = self.generators.globals.for_workers()
+            for module, seed in pickled["seeds"].items():
+                setting = global_generators.setting_name(module)
+                pickled["settings"][setting] = generators.digest(seed)
         request: dict[str, Any] = {
             "name": name,
             "imports": sorted(filter(_is_module_name, found.modules)),
@@ -111,14 +121,21 @@ class PickledMap:
         return self.surroundings.added_to(self._map.setting_parts(self.surroundings.settings))
 
     def _parts(self) -> dict[str, str]:
-        settings = self._map.setting_parts(self.surroundings.settings)
-        return self.surroundings.added_to({**self._map.code_parts, **settings})
+        return self.surroundings.added_to(self._own_parts())
+
+    def _own_parts(self) -> dict[str, str]:
+        return {**self.run_parts, **self._map.setting_parts(self.surroundings.settings)}
+
+    def only_written(self) -> list[str]:
+        """The names of the containers to which the calls would write in vain."""
+        return only_written(self._map)
 
     def split_generators(
         self, earlier: Children | None, used: dict[int, Any] | None = None
     ) -> None:
         """Gives each call its own stream of the generators that it shares with others."""
-        self.generators = SharedGenerators(self._map, earlier, used)
+        history = self.surroundings.set_up.history
+        self.generators = SharedGenerators(self._map, history, earlier, used)
 
     def start_streams(self, position: int, copies: dict[int, Any]) -> None:
         """Seeds the copied generators for a call in this process, as a worker would.
@@ -130,21 +147,58 @@ class PickledMap:
                 key = key_of_call(self._map.references, position % self._map.definition.calls.count)
                 generators.start_stream(copies[id(original)], root, key)
 
-    def continue_from(self, stored: dict[str, Any] | None) -> None:
+    @contextlib.contextmanager
+    def global_streams(self, position: int) -> Iterator[None]:
+        """Gives the global generators the streams of a call, and afterwards their states back."""
+        seeds = self.generators.globals.for_workers() if self.generators else {}
+        started = {root: global_generators.generator_of(one) for one, (root, _) in seeds.items()}
+        with with_states([(one, generators.state_of(one)) for one in started.values()]):
+            for root, generator in started.items():
+                key = key_of_call(self._map.references, position % self._map.definition.calls.count)
+                generators.start_stream(generator, root, key)
+            yield
+
+    def continue_from(self, stored: dict[str, Any] | None, folder: str) -> None:
         """Adds what is needed to resume a run that an earlier release began."""
         states = self.generators.without_maps if self.generators else []
         migration = migrate(stored, self._map, self.surroundings.settings, states)
-        if migration is None:
+        if migration is not None:
+            self.surroundings.settings = migration.settings
+            if migration.record is not None:
+                self._pickled.update(parts=self._parts(), migration=migration.record)
+                self._pickled["extended"] = self.found.extended
+            self.warnings += migration.warnings
+        self.adopt(stored, folder, migration.former if migration else {})
+
+    def adopt(self, stored: dict[str, Any] | None, folder: str, former: dict[str, Any]) -> None:
+        """Completes ``former``, the fingerprints of an earlier release, by the surroundings."""
+        if stored is None:
             return
-        self.surroundings.settings = migration.settings
-        if migration.record is not None:
-            self._pickled.update(parts=self._parts(), migration=migration.record)
-            self._pickled["extended"] = self.found.extended
-        if "parts" in migration.former:
-            # Earlier releases computed without these, so they are a change.
-            migration.former["parts"] = self.surroundings.added_to(migration.former["parts"])
-        self.request["former"] = migration.former
-        self.warnings += migration.warnings
+        now = then = self.surroundings
+        if is_earlier := _adoption.is_earlier(stored):
+            if stored["parts"] != self._parts() and (now.parts or now.state.changes):
+                then = _adoption.former_surroundings(self._map.definition)
+            if not former:
+                former = {"references": self.references, "parts": self._own_parts()}
+            names = {*self.found.names(), *now.state.names()}
+            name = self._map.definition.name
+            former["settings"] = _adoption.adopted_settings(now, names, folder, name)
+        if "parts" in former:
+            # A release that had no surroundings computed without them, so they are a change.
+            former["parts"] = then.added_to(former["parts"])
+        if former:
+            self.request["former"] = former
+        if stored["parts"] not in (self._parts(), former.get("parts")):
+            return
+        if left_out := sorted([*(now.labels() - then.labels()), *now.unsent * is_earlier]):
+            self.warnings.append(
+                f"an earlier release of acme began this run without {' and '.join(left_out)}, "
+                "and its results are kept: if that changes values, give another output_dir"
+            )
+        # What did not stop the run then does not stop it now, as long as its code is the same.
+        if (waived := _adoption.waived(stored, now)) is not None:
+            now.waived = waived
+            self._pickled.update(waived=waived, versions={})
 
     def write(self, folder: str, syncs: bool) -> None:
         with FolderArchive(folder, syncs) as archive:

@@ -26,6 +26,7 @@ from _acme.pickling import definitions
 from _acme.randomness import generators
 from acme_js._program._history import program_stack
 from acme_js._program._library_reach import absolute_imports
+from acme_js._program._setters import rules
 from acme_js._program._snapshots import Place
 from acme_js._script import program_texts
 from acme_js._user_code._module_files import ModuleFile, process_start
@@ -41,8 +42,6 @@ CALL_DEPTH_MAX = 4
 NAMESAKES_MAX = 2
 
 _COMMON = {*dir(dict), *dir(list), *dir(set), *dir(str), *dir(builtins)}
-#: Objects of these modules have no state that could affect a result.
-_CONSTANTS = ("pathlib", "datetime", "decimal", "fractions", "logging", "_thread")
 #: Functions, and IPython's magics, that change the working directory or the environment.
 _CONTEXT_SETTERS = {"chdir", "putenv", "load_dotenv", "setup_root", "cd", "env", "set_env"}
 
@@ -193,7 +192,7 @@ def is_constant(value: Any) -> bool:
     """Whether a value can only be replaced, and not changed."""
     if type(value) in (tuple, frozenset):
         return all(map(is_constant, value))
-    return type(value) in definitions.PLAIN or type(value).__module__.startswith(_CONSTANTS)
+    return type(value) in definitions.PLAIN or rules.get().has_no_state(type(value))
 
 
 def _after_first_import(cells: list[Source], modules: dict[str, Source]) -> list[Uses]:

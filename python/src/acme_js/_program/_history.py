@@ -33,7 +33,7 @@ from acme_js._user_code._statements import (
 #: How deep calls of the user's functions are followed.
 CALL_DEPTH_MAX = 4
 
-_OWN_PACKAGES = ("acme_js", "acme_dask", "acme_abcpy", "_acme")
+OWN_PACKAGES = ("acme_js", "acme_dask", "acme_abcpy", "_acme")
 #: The value of a name or attribute that cannot be found.
 UNKNOWN = object()
 
@@ -88,6 +88,9 @@ class Event:
 
     def variables(self, node: ast.AST) -> dict[str, Any] | None:
         return _variables(node, self.scope, self.position)
+
+    def value(self, node: ast.expr) -> Any:
+        return _value(node, self.scope, self.position)
 
 
 class History:
@@ -181,7 +184,7 @@ class History:
 
 
 def is_users_scope(scope: dict[str, Any]) -> bool:
-    is_ours = str(scope.get("__name__")).partition(".")[0] in _OWN_PACKAGES
+    is_ours = str(scope.get("__name__")).partition(".")[0] in OWN_PACKAGES
     is_code = "__file__" in scope or scope.get("__name__") == "__main__"
     return is_code and not is_ours and not definitions.is_installed(scope)
 

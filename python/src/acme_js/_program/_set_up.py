@@ -19,8 +19,9 @@ import types
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
+from _acme.exemptions.settings import OF_ALL, OF_NONE
 from _acme.importing.versions import members_of
-from _acme.kernel import set_up
+from _acme.kernel import call_settings, set_up
 from _acme.pickling import definitions
 from acme_js._fingerprints._digests import joined
 from acme_js._fingerprints._fingerprint import Fingerprints
@@ -61,8 +62,8 @@ class _Step(NamedTuple):
     #: The modules that the program had imported before it.
     imports: tuple[str, ...] = ()
     cell: int = -1
-    #: Whether the step is part of the map's fingerprint.
-    counts: bool = True
+    #: For which results it counts.
+    role: str = OF_ALL
 
 
 _Maker = Callable[[_Chain, ast.expr, Event], _Step | None]
@@ -79,9 +80,12 @@ class SetUp:
         #: The arguments of ``set_up.repeat`` for each step.
         self.steps: list[tuple[Any, ...]] = []
         self.parts: dict[str, str] = {}
-        #: The set-up that cannot be repeated.
+        #: The fingerprints of the steps that count only for figures or texts.
+        self.call_settings: dict[str, str] = {}
+        #: The labels of the steps in ``parts``, and of the set-up that cannot be repeated.
+        self.counted: list[str] = []
         self.unsent: list[str] = []
-        history = History(self._is_repeated)
+        self.history = history = History(self._is_repeated)
         history.add_program()
         # Decide on all steps first, since fingerprinting one adds to the modules that are reached.
         steps = [*_resolvers(reach), *self._steps_in(history, set()), *_additions(found)]
@@ -104,9 +108,13 @@ class SetUp:
             return
         imports = [one for one in step.imports if one in self._found.modules]
         self.steps.append((step.label, imports, function, may_fail))
-        if step.counts:
+        if step.role == OF_ALL:
+            self.counted.append(step.label)
             name = f"the set-up of {step.library}"
             self.parts[name] = joined([self.parts.get(name, ""), digest])
+        elif step.role != OF_NONE:
+            name = call_settings.setting_name(step.role, step.library)
+            self.call_settings[name] = joined([self.call_settings.get(name, ""), digest])
 
     def _is_repeated(self, function: types.FunctionType) -> bool:
         is_sent = id(function) in self._found.definitions or id(function) in self._found.imported
@@ -122,17 +130,20 @@ class SetUp:
                     seen.add(name)
                     yield from self._steps_of_import(name, seen)
             for chain, expression, make in _candidates(event, imports):
-                if chain.library in self._reach and event.has_run() is not False:
-                    if step := make(chain, expression, event):
-                        yield step._replace(imports=tuple(imports), cell=event.cell)
+                role = _setters.rules.get().role_of(chain.dotted_name)
+                step = role and event.has_run() is not False and make(chain, expression, event)
+                # The reach comes last, since it may have to search all loaded packages.
+                if role and step and chain.library in self._reach:
+                    yield step._replace(imports=tuple(imports), cell=event.cell, role=role)
 
     def _steps_of_import(self, name: str, seen: set[str]) -> Iterator[_Step]:
         """Repeats the import of a module that only the program uses, if it sets up a library."""
         if name not in self._reach:
             history = History(self._is_repeated)
             history.add_module(sys.modules[name])
-            for step in list(self._steps_in(history, seen))[:1]:
-                yield _Step(step.library, f"import {name}", f"import {name}", {})
+            steps = sorted(self._steps_in(history, seen), key=lambda one: one.role != OF_ALL)
+            for step in steps[:1]:
+                yield _Step(step.library, f"import {name}", f"import {name}", {}, role=step.role)
 
 
 def _names_in(function: Any, names: set[str]) -> set[str]:
@@ -186,7 +197,7 @@ def _candidates(
     for expression, make in pairs:
         is_variable = make is _assignment and isinstance(expression, ast.Name)
         chain = None if is_variable else _chain_of(expression, event, imports, ALIASES_MAX)
-        if chain is not None and _setters.may_affect_values(chain.dotted_name):
+        if chain is not None:
             yield chain, expression, make
 
 
@@ -259,7 +270,9 @@ def _call(chain: _Chain, callee: ast.expr, event: Event) -> _Step | None:
     has_object = is_named and not is_data and not issubclass(type(first), definitions.DEFINITIONS)
     is_kept = isinstance(event.node, ast.Assign)
     name = _last_name(chain.node) or chain.dotted_name.rpartition(".")[2]
-    if not _setters.is_setter(name, function, owner, has_object, is_kept):
+    literal = given[0].value if given and isinstance(given[0], ast.Constant) else first
+    use = _setters.Use(owner, literal, has_object, is_kept)
+    if not _setters.is_setter(name, function, use):
         return None
     return _repeated(chain, call, event, "{}")
 
@@ -321,7 +334,7 @@ def _function_of(step: _Step) -> Any:
 def _resolvers(reach: LibraryReach) -> Iterator[_Step]:
     """A config needs Hydra for ``${hydra:…}``, but unpickling it imports only OmegaConf."""
     if "hydra" in sys.modules and "omegaconf" in reach:
-        yield _Step("hydra", "import hydra", "import hydra", {}, counts=False)
+        yield _Step("hydra", "import hydra", "import hydra", {}, role=OF_NONE)
 
 
 def _additions(found: Fingerprints) -> Iterator[_Step]:
@@ -337,9 +350,9 @@ def _additions(found: Fingerprints) -> Iterator[_Step]:
                 home = str(getattr(maker, "__module__", library))
                 label = f"{kind}.{name}"
                 if home == "tqdm.std":
-                    yield _Step(library, label, "import tqdm\ntqdm.tqdm.pandas()", {}, counts=False)
+                    yield _Step(library, label, "import tqdm\ntqdm.tqdm.pandas()", {}, role=OF_NONE)
                 elif home == "__main__" and is_accessor:
                     source = f"from {module} import {kind}\n{label} = _value"
                     yield _Step(library, label, source, {"_value": member})
                 elif is_accessor and home.partition(".")[0] != library:
-                    yield _Step(library, label, f"import {home}", {}, counts=False)
+                    yield _Step(library, label, f"import {home}", {}, role=OF_NONE)

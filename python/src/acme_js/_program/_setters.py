@@ -1,83 +1,96 @@
 """Guesses which statements change an installed library's settings, for ``_set_up.py``.
 
 Libraries do not declare that, so the guess rests on names, and on the source of the called
-function. ``library_of`` and ``may_affect_values`` rule out what cannot affect a result.
-``is_setter`` then judges a call, and ``is_settings_block`` a ``with`` statement.
+function. ``library_of`` and ``Rules.role_of`` rule out what cannot affect a result. ``is_setter``
+then judges a call, and ``is_settings_block`` a ``with`` statement.
 """
 
 from __future__ import annotations
 
 import ast
+import contextvars
 import functools
 import inspect
 import re
 import sys
 import types
-from typing import Any
+from typing import Any, NamedTuple
 
+from _acme.exemptions import catches
+from _acme.exemptions.code import WITHOUT_STATE
+from _acme.exemptions.set_up import (
+    BOOKKEEPING,
+    PRINT_SETTERS,
+    SEEDERS,
+    SENT_OTHERWISE,
+    STYLE_SETTERS,
+    WITHOUT_EFFECT,
+)
+from _acme.exemptions.settings import OF_ALL, OF_FIGURES, OF_TEXTS
 from _acme.pickling import definitions
+from acme_js._program._history import OWN_PACKAGES
 from acme_js._user_code._source_uses import parse
 from acme_js._user_code._statements import SOURCES_MAX
 
 #: How deep the calls of a function with a setter's name are searched for writes.
 SETTER_DEPTH = 3
 
-#: Libraries that only display or record things, or that manage processes.
-_WITHOUT_VALUES = {
-    *("matplotlib", "seaborn", "altair", "bokeh", "holoviews", "hvplot", "plotly", "plotnine"),
-    *("IPython", "ipywidgets", "panel", "streamlit", "rich", "tqdm", "loguru", "structlog"),
-    *("mlflow", "wandb", "comet_ml", "neptune", "coloredlogs", "sentry_sdk", "icecream"),
-    *("acme_js", "joblib", "distributed", "ray", "threadpoolctl", "nest_asyncio", "cloudpickle"),
-    # These change only `os.environ` and `sys.path`, which calls get.
-    *("dotenv", "pyrootutils", "rootutils"),
-}
-#: The modules of the standard library that have settings which ``settings.py`` does not read.
-_OF_STANDARD_LIBRARY = {"calendar", "codecs", "csv", "mimetypes", "sqlite3"}
-#: The dotted names by which a program makes the settings that calls get in another way.
-_SENT_OTHERWISE = re.compile(
-    r"(mpmath|hydra)\b|numpy\b.*(err|random)|(jax|sklearn)\b.*(config|x64|precision|debug)"
-    r"|(pandas|xarray)\b.*option|mne\b.*set_config"
-    r"|torch\b.*(default_dtype|matmul_precision|deterministic_algorithms|grad|cuda\.[^.]+$)"
-)
-#: Settings of output and resources, and seeds, which ``random-numbers.md`` covers.
-_WITHOUT_EFFECT = re.compile(
-    r"(\b|_)(log(\b|_|g|level)|verbos|print|display|fig(\b|_|ure)|style|theme|progress|tbl_|fmt_"
-    r"|plot|viz|warn|thread|num_?threads|device|cache|seed|rng_state|profil|sharing_strategy|start_method)"
-    r"|Logger|Seed|Threads|Log(Level)?\b"
-)
 #: Names that suggest a setter, such as ``set_backend`` or ``enable_x64``.
 _SETTER = re.compile(
     r"(?i:set\w*|add_\w+|\w+_(config|settings|defaults|options|preferences|limit))"
     r"|(?i:use|dontuse|enable|disable|activate|register|unregister|define|update|reset|patch"
     r"|configure|config|parse_config|parse_flags|bind|init|initialize|switch)(_\w+|[A-Z]\w*)?"
 )
-#: Functions that only give or store a value. Repeating one could overwrite a file.
-_NO_SETTER = re.compile(
-    r"(?i)(get|is|has|show|info|print|save|dump|write|export|to|download|setdiff|setxor)"
-    r"(_|\d|$)|.*_str$"
+#: A name such as ``save_config`` suggests another purpose, and repeating it could overwrite a file.
+_OTHER_VERB = re.compile(
+    r"(?i)(get|is|has|show|info|print|save|dump|write|export|to|download)(_.*)?"
 )
 _OF_OUTPUT = {"open", "write", "print", "mkdir", "makedirs"}
+#: The calls by which a function converts, checks or stores its argument.
+_HARMLESS = re.compile(r"int|float|bool|str|tuple|isinstance|\w+Error|.*\.(update|append|add)")
+#: The names by which a function seeds a generator, or makes one.
+_OF_SEEDING = re.compile(r"(?i)seed|rng|random|generator")
 _CONTEXT = re.compile(r"(?i)config|context|option|scope|setting|set(_|$)|enable|evaluate|autocast")
 _MUTATORS = {"update", "append", "add", "insert", "extend", "setdefault", "pop", "remove", "clear"}
 _MUTATORS |= {"discard"}
-#: Variables that hold a library's bookkeeping, so that writing them sets nothing up.
-_NO_SETTING = re.compile(r"(?i)cache|memo|lock|count|log|warn|seen|stack|pool")
+
+
+class Rules:
+    """Applies the lists of exemptions. A migration replaces it by those of an earlier release."""
+
+    def role_of(self, dotted_name: str) -> str | None:
+        """For which results a setting counts, or None if workers do not repeat it."""
+        if catches(SENT_OTHERWISE, dotted_name) or catches(WITHOUT_EFFECT, dotted_name):
+            return None
+        if catches(PRINT_SETTERS, dotted_name):
+            return OF_TEXTS
+        return OF_FIGURES if catches(STYLE_SETTERS, dotted_name) else OF_ALL
+
+    def is_no_setter(self, name: str, function: types.FunctionType | None, first: Any) -> bool:
+        """Whether a call seeds a generator. A function that only stores a seed is a setter."""
+        if not catches(SEEDERS, name) or isinstance(first, (str, list, tuple, dict)):
+            return False
+        calls = (x.func for x in _nodes_of(function) if isinstance(x, ast.Call)) if function else ()
+        return function is None or any(_OF_SEEDING.search(ast.unparse(one)) for one in calls)
+
+    def is_bookkeeping(self, variable: str) -> bool:
+        return any(catches(BOOKKEEPING, one) for one in variable.split("."))
+
+    def has_no_state(self, kind: type) -> bool:
+        return catches(WITHOUT_STATE, f"{kind.__module__}.{kind.__name__}")
+
+
+rules = contextvars.ContextVar("rules", default=Rules())  # noqa: B039, since it has no state
 
 
 def library_of(module: Any) -> str | None:
-    """The package of a module, if it is a library whose settings can affect results."""
+    """The package of a module, if it is installed or part of the standard library."""
     scope = vars(module) if type(module) is type(sys) else getattr(module, "__dict__", {})
     name = str(scope.get("__name__")).partition(".")[0]
-    if name in sys.stdlib_module_names:
-        return name if name in _OF_STANDARD_LIBRARY else None
     root = getattr(sys.modules.get(name), "__dict__", {})
     is_installed = definitions.is_installed(scope) or definitions.is_installed(root)
-    return name if is_installed and name not in _WITHOUT_VALUES else None
-
-
-def may_affect_values(dotted_name: str) -> bool:
-    """False for a setting that changes no result, or that calls get in another way."""
-    return not (_SENT_OTHERWISE.match(dotted_name) or _WITHOUT_EFFECT.search(dotted_name))
+    is_library = is_installed or name in sys.stdlib_module_names
+    return name if is_library and name not in OWN_PACKAGES else None
 
 
 def is_settings_block(name: str) -> bool:
@@ -85,24 +98,36 @@ def is_settings_block(name: str) -> bool:
     return _CONTEXT.search(name) is not None
 
 
-def is_setter(name: str, callee: Any, owner: Any, has_object: bool, is_kept: bool) -> bool:
-    """Whether a call changes its library. ``owner`` is what comes before the callee's last dot.
+class Use(NamedTuple):
+    """How the program calls a function."""
 
-    ``has_object`` says that the first argument is an object that the function might change instead,
-    as ``networkx.set_node_attributes(graph, …)`` does. ``is_kept`` says that the program assigns
-    the result, which is then more likely the purpose of the call.
-    """
-    if isinstance(owner, (dict, list, set)) and name in _MUTATORS:
+    #: What comes before the callee's last dot, and the first argument.
+    owner: Any
+    first: Any
+    #: Whether that is an object which the function might change instead of its library, as
+    #: ``networkx.set_node_attributes(graph, …)`` does.
+    has_object: bool
+    #: Whether the program assigns the result, which is then more likely the purpose of the call.
+    is_kept: bool
+
+
+def is_setter(name: str, callee: Any, use: Use) -> bool:
+    """Whether a call changes its library."""
+    if isinstance(use.owner, (dict, list, set)) and name in _MUTATORS:
         return True
-    if _NO_SETTER.match(name):
+    by, function = rules.get(), _function_of(callee)
+    if by.is_no_setter(name, function, use.first):
         return False
-    is_named, function = _SETTER.fullmatch(name) is not None, _function_of(callee)
-    if is_named and not has_object and not is_kept:
+    if _OTHER_VERB.fullmatch(name):
+        return function is not None and _only_stores(function, by)
+    is_named = _SETTER.fullmatch(name) is not None
+    if is_named and not use.has_object and not use.is_kept:
         return True
     if function is None or is_named:
-        return function is not None and _writes_settings(function, SETTER_DEPTH)
-    has_output = not _OF_OUTPUT.isdisjoint(function.__code__.co_names)
-    return not (is_kept or has_output or _returns_value(function)) and _writes_settings(function, 0)
+        return function is not None and _writes_settings(function, SETTER_DEPTH, by)
+    if use.is_kept or not _OF_OUTPUT.isdisjoint(function.__code__.co_names):
+        return False
+    return not _returns_value(function) and _writes_settings(function, 0, by)
 
 
 def _function_of(callee: Any) -> types.FunctionType | None:
@@ -123,6 +148,13 @@ def _nodes_of(function: types.FunctionType) -> list[ast.AST]:
     return list(ast.walk(parse(f"if 1:\n{source}" if source[:1].isspace() else source)))
 
 
+def _only_stores(function: types.FunctionType, by: Rules) -> bool:
+    """Whether it does nothing but store a value, as ``write_precision(digits)`` may."""
+    calls = [ast.unparse(x.func) for x in _nodes_of(function) if isinstance(x, ast.Call)]
+    is_simple = all(_HARMLESS.fullmatch(one) for one in calls) and not _returns_value(function)
+    return is_simple and _writes_settings(function, 0, by)
+
+
 def _returns_value(function: types.FunctionType) -> bool:
     """Whether it returns more than a constant. It is then a getter, even if it fills a cache."""
     results = [one.value for one in _nodes_of(function) if isinstance(one, ast.Return)]
@@ -130,16 +162,16 @@ def _returns_value(function: types.FunctionType) -> bool:
 
 
 @functools.lru_cache(SOURCES_MAX)
-def _writes_settings(function: types.FunctionType, depth: int) -> bool:
+def _writes_settings(function: types.FunctionType, depth: int, by: Rules) -> bool:
     """Whether the function, or one that it calls within ``depth``, writes to a module or class."""
     code, scope = function.__code__, function.__globals__
     local_names = {*code.co_varnames, *code.co_cellvars, *code.co_freevars}
     for node in _nodes_of(function):
-        if any(not _NO_SETTING.search(one) for one in _written_by(node, scope, local_names)):
+        if any(not by.is_bookkeeping(one) for one in _written_by(node, scope, local_names)):
             return True
         if depth > 0 and isinstance(node, ast.Call) and isinstance(node.func, ast.Name):
             inner = None if node.func.id in local_names else _function_of(scope.get(node.func.id))
-            if inner is not None and _writes_settings(inner, depth - 1):
+            if inner is not None and _writes_settings(inner, depth - 1, by):
                 return True
     return False
 

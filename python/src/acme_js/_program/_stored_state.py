@@ -73,6 +73,10 @@ class StoredState:
         """Returns the map's code fingerprints, extended by those of the changes."""
         return {**parts, **{k: parts.get(k, "") + one for k, one in self._parts.items()}}
 
+    def names(self) -> set[str]:
+        """The names in the code of the user's modules that the map can reach."""
+        return self._reach.names
+
     def steps(self) -> list[Any]:
         """What a process does first. A module is filled before those that import it are loaded."""
         order = {name: at for at, name in enumerate(self._modules.files)}

@@ -14,6 +14,9 @@ import sys
 import warnings
 from collections.abc import Callable, Iterable, Iterator
 
+from _acme.exemptions import catches
+from _acme.exemptions.code import VOLATILE
+
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _BLOCKS = (ast.stmt, ast.ExceptHandler, ast.match_case)
 _CONSTRUCTORS = ("__init__", "__post_init__", "__setstate__")
@@ -25,9 +28,6 @@ _READERS |= {"reload", "getattr", "hasattr", "isinstance"}
 #: Calls that assign the attribute that a text names, including those of ``mock`` and pytest.
 _SETTERS = {"setattr", "__setattr__", "delattr", "patch", "object"}
 _SCOPES = {"vars", "globals", "__dict__"}
-#: Functions whose value differs between two imports.
-_VOLATILE = {"time", "time_ns", "perf_counter", "monotonic", "now", "utcnow", "today", "strftime"}
-_VOLATILE |= {"uuid1", "uuid4", "getpid", "gethostname", "mkdtemp", "TemporaryDirectory"}
 
 
 @dataclasses.dataclass
@@ -323,5 +323,5 @@ def _volatile_names(node: ast.AST) -> Iterator[str]:
             callee = one.func if isinstance(one, ast.Call) else None
             if isinstance(one, ast.keyword) and one.arg == "default_factory":
                 callee = one.value
-            if callee and not _VOLATILE.isdisjoint(_chain(callee)[:1]):
+            if callee and catches(VOLATILE, "".join(_chain(callee)[:1])):
                 yield from names

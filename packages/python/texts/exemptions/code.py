@@ -1,0 +1,35 @@
+"""The names in the user's code, and the kinds of its values, that let acme compare less."""
+
+from __future__ import annotations
+
+from _acme.exemptions import one_of
+
+#: The hints and docstrings below these decorators do not count, since they only copy them or read
+#: them through ``inspect``. A name starts with the module that it is imported from.
+PLAIN_DECORATORS = {
+    "built in": one_of(r"staticmethod classmethod property (\w+.)+(setter|deleter)"),
+    "standard library": one_of(
+        "functools.(cached_property|cache|lru_cache|wraps|total_ordering) abc.abstractmethod",
+        "contextlib.contextmanager dataclasses.dataclass",
+        "typing(_extensions)?.(overload|override|final)",
+    ),
+    "compilers": one_of("numba.n?jit jax.jit torch.(no_grad|inference_mode)"),
+}
+
+#: An object of these classes can only be replaced, or has no state that could affect a result.
+WITHOUT_STATE = {
+    "immutable": one_of(
+        r"pathlib(._local)?.(Pure)?(Posix|Windows)Path decimal.Decimal fractions.Fraction",
+        "datetime.(date|time|datetime|timedelta|timezone)",
+    ),
+    "logs and locks": one_of(
+        r"logging(.handlers)?.\w*(Logger|LoggerAdapter|Handler|Formatter) _thread.(lock|RLock)"
+    ),
+}
+
+#: A module's variable that these functions compute differs between any two imports, so that a
+#: difference is no sign of a change by the program. It counts if the program assigns or changes it.
+VOLATILE = {
+    "clocks": one_of("time time_ns perf_counter monotonic now utcnow today strftime"),
+    "process": one_of("uuid1 uuid4 getpid gethostname mkdtemp TemporaryDirectory"),
+}
