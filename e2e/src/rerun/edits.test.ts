@@ -80,7 +80,9 @@ const modules = (k: number) => ({
 
 test("later workers and coordinators run the submitted modules, and an update the new ones", async () => {
   const project = new Project(modules(2));
-  await project.succeeds("map", "./fit.mjs#fit", "-i", "1,2", "-o", "out", "--detach");
+  // The marker of the killed attempt would be an outdated output.
+  const flags = ["-i", "1,2", "-o", "out", "--detach", "--ignore", "began"];
+  await project.succeeds("map", "./fit.mjs#fit", ...flags);
   await expect.poll(() => existsSync(project.path("began")), patient).toBe(true);
   project.write(modules(3));
   for (const name of ["near.mjs", "k.json"]) rmSync(project.path(name));

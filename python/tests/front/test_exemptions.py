@@ -3,7 +3,7 @@
 import unittest
 
 from _acme.checking.outline import outline
-from _acme.exemptions import Exemptions, catches, code, objects, set_up, settings
+from _acme.exemptions import Exemptions, accesses, catches, code, objects, set_up, settings
 
 
 class Lists(unittest.TestCase):
@@ -15,6 +15,15 @@ class Lists(unittest.TestCase):
             caught = [one.replace("+", " ") for one in caught]
             self.assertEqual([one for one in caught if not catches({key: table[key]}, one)], [])
             self.assertEqual([one for one in misses if catches(table, one)], [])
+
+    def test_accesses(self) -> None:
+        cases = {
+            "glob": "glob | fsspec.glob globus_sdk",
+            "imports": "importlib.metadata pip._vendor.pkg_resources site | pvlib.site sitetools",
+        }
+        self.check(accesses.SEARCHING_MODULES, cases)
+        self.assertRegex("/study/.pytensor/a/", accesses.GENERATED_FOLDER)
+        self.assertNotRegex("/study/triton/a/", accesses.GENERATED_FOLDER)
 
     def test_settings(self) -> None:
         of_texts = {

@@ -13,14 +13,14 @@ import sys
 import types
 from collections.abc import Iterable
 
+from _acme.exemptions.accesses import GENERATED_FOLDER
+
 #: How many folders and source files have their classification cached.
 PATHS_MAX = 10_000
 
 #: The folder of the package ``_acme``, as its frames name it.
 OWN_FOLDER = os.path.dirname(os.path.dirname(sys._getframe().f_code.co_filename))
 PACKAGE_FOLDER = re.compile(r"/(?:site|dist)-packages/")
-#: Where model compilers write modules, besides the folders that ``tempfile`` creates.
-GENERATED_FOLDER = r"/(?:\.acme|\.cache|\.cupy|\.pytensor|\.triton|torchinductor_[^/]*)/"
 
 
 class Places:

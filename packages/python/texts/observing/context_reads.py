@@ -12,16 +12,11 @@ import types
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from _acme.exemptions.accesses import PARSERS
 from _acme.importing.places import Places
 
 #: The ``contextNames`` of ``dependency.ts``.
 COMMAND_LINE, TIME_ZONE = "=command line", "=time zone"
-#: Other libraries read the command line for their logs, which changes no result.
-PARSERS = {
-    *("argparse", "optparse", "getopt", "click", "typer", "fire", "docopt", "absl", "tyro"),
-    *("configargparse", "jsonargparse", "simple_parsing", "tap", "hydra", "omegaconf"),
-    *("pydantic_settings", "draccus", "pyrallis", "cyclopts", "plac"),
-}
 #: The methods of a list that give away its items.
 READERS = (
     *("__getitem__", "__iter__", "__reversed__", "__len__", "__contains__", "__eq__", "__ne__"),

@@ -18,6 +18,7 @@ from _thread import get_ident
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
+from _acme.exemptions.accesses import SETTINGS_LIBRARIES
 from _acme.importing.places import PATHS_MAX, Places
 from _acme.observing.openers import hide_wrappers
 
@@ -31,8 +32,6 @@ READERS = {
     *("get", "__contains__", "__getitem__", "pop", "setdefault", "getenv", "getenvb"),
     *("expandvars", "repl", "substitute", "safe_substitute", "convert"),
 }
-#: The libraries that look up variables which the user's code or configuration has named.
-SETTINGS_LIBRARIES = {"configargparse", "decouple", "environ", "environs", "omegaconf", "starlette"}
 #: How deep the fields of nested settings are listed.
 NESTING_MAX = 4
 #: The methods of a mapping that set or delete variables, and those that copy all of them.

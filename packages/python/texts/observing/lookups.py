@@ -19,6 +19,8 @@ import types
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from _acme.exemptions import catches
+from _acme.exemptions.accesses import SEARCHING_MODULES
 from _acme.importing.places import OWN_FOLDER, PATHS_MAX, Places
 from _acme.observing import records
 from _acme.observing.openers import Function, Opener, after_import, hide_wrappers
@@ -27,8 +29,6 @@ from _acme.observing.openers import Function, Opener, after_import, hide_wrapper
 GETTERS = {"getsize": "S", "getmtime": "Y", "getctime": "Y"}
 #: The functions of pathlib that list folders for a glob, up to Python 3.12.
 GLOBBING_FUNCTIONS = ("_select_from", "_iterate_directories")
-#: The modules whose listings are no data: they expand globs, or search for modules and packages.
-SEARCHING_MODULES = {"glob", "importlib", "importlib_metadata", "pkg_resources", "site", "_acme"}
 #: The modules whose frames are between an import and its finders.
 IMPORTING_MODULES = {"importlib", "_frozen_importlib", "_frozen_importlib_external", "_acme"}
 
@@ -81,10 +81,9 @@ class Lookups:
 
     def _is_searching(self, frame: types.FrameType | None) -> bool:
         while frame is not None and not self._places.is_users_frame(frame):
-            parts = _module_of(frame).split(".")
-            if parts[0] not in ("os", "pathlib"):
-                # Any part counts, because pip and setuptools have copies of these modules.
-                return not SEARCHING_MODULES.isdisjoint(parts)
+            module = _module_of(frame)
+            if module.partition(".")[0] not in ("os", "pathlib"):
+                return catches(SEARCHING_MODULES, module)
             if frame.f_code.co_name in GLOBBING_FUNCTIONS:
                 return True
             frame = frame.f_back
