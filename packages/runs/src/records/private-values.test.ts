@@ -1,3 +1,4 @@
+// What others see of a command line and of options, with the near misses that must stay visible.
 import { expect, test } from "vitest";
 import { firstPrivateAt, isPrivateOption, publicCommand } from "./private-values.js";
 

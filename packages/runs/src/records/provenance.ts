@@ -2,7 +2,8 @@
 // which versions and options. It has no effect on whether results are valid.
 //
 // A session describes itself with `sessionStart` and `readGitState`, and is stored by `writeProvenance`. `sessionsIn`
-// reads the sessions back, and `fullSessions` adds what is kept in a private file. The `…Attributes` functions provide the same facts for the HDF5 container.
+// reads the sessions back, and `fullSessions` adds what is kept in a private file. The `…Attributes` functions provide
+// the same facts for the HDF5 container.
 
 import { execFile } from "node:child_process";
 import { hostname, userInfo } from "node:os";
@@ -11,7 +12,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Attributes, PublishOptions } from "@acme/hdf5";
 import { release } from "@acme/protocol";
 import { recordedCommandLine } from "@acme/runtime";
-import { readTextNow, removeFileSync, tryLstat } from "@acme/runtime/files";
+import { readTextNow, tryLstat } from "@acme/runtime/files";
 import { decodeValue } from "@acme/serialize";
 import { publishRecord, readFrames } from "../files/frame-files.js";
 import { recordLimits } from "../limits.js";
@@ -201,10 +202,11 @@ async function publishProvenance(
   const sessions = provenance.sessions
     .filter(hasPrivateValues)
     .map(({ session, command, options }) => ({ session, command, options }));
+  // Another user's file is emptied, or its values would count as those of this user's provenance.
   const privatePart =
-    sessions.length > 0
+    sessions.length > 0 || tryLstat(paths.privateSessions) !== undefined
       ? publishRecord(paths.privateSessions, bytesOf({ sessions }), { ...options, ...privateFile })
-      : Promise.resolve(options.after).then(() => removeFileSync(paths.privateSessions));
+      : options.after;
   const shown = { ...provenance, sessions: provenance.sessions.map(publicSession) };
   await publishRecord(paths.provenance, bytesOf(shown), {
     ...options,

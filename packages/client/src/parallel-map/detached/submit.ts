@@ -8,7 +8,6 @@ import { mkdir, open } from "node:fs/promises";
 import { hostname } from "node:os";
 import { isOtherUsers, OwnerToken } from "@acme/runs";
 import { recordedCommandLine, standardError } from "@acme/runtime";
-import { removeFile } from "@acme/runtime/files";
 import { pluralize } from "@acme/runtime/text";
 import { chooseProvider, startLocalCluster } from "../../cluster-provider.js";
 import { commandWarnings } from "../../command/command.js";
@@ -234,7 +233,8 @@ async function submit(
     await writeJson(requestPath(run.kept.folder), { ...request, ...details });
     await folder.accept();
     // This user could not append to the log of another.
-    if (isOtherUsers(coordinatorLogPath(run))) await removeFile(coordinatorLogPath(run));
+    if (isOtherUsers(coordinatorLogPath(run)))
+      await folder.opened.owner.delete(coordinatorLogPath(run));
     await storeDetachOptions(folder.paths, detachOptions);
     await reserveDiskSpace(run);
     if (!(await writeRecord(run, "", run))) throw new RunDetachedError(run.folder, "waiting");

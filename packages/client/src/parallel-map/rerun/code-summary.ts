@@ -24,9 +24,17 @@ export function summarize(hash: string, data: StoredData | undefined): CodeSumma
   const marker = definedOnly({ [namedArgumentsMarker]: keywords[namedArgumentsMarker] });
   if (target?.type !== "source" || target.source.pickled === undefined)
     return { hash, keywords: marker };
-  const { format, migration, streams, modules, folder, files, positional, path } =
+  const { format, migration, streams, modules, settings, waived, folder, files, positional, path } =
     target.source.pickled;
-  const kept = definedOnly({ format, migration, streams, modules });
+  // Without `settings`, the run would be taken for that of an earlier release.
+  const kept = definedOnly({
+    format,
+    migration,
+    streams,
+    modules,
+    settings: settings && {},
+    waived,
+  });
   const pickled = { ...kept, parts: {}, folder, files, positional, path };
   return { hash, target: { ...target, source: { ...target.source, text: "", pickled } } };
 }
