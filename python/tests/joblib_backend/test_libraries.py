@@ -165,7 +165,7 @@ def test_n_jobs_counts_only_where_it_may_change_a_result(model, scoring, counts)
 
 
 HUNGRY = """
-import sys, joblib, numpy as np, acme_js.joblib
+import os, sys, joblib, numpy as np, acme_js.joblib
 from sklearn.datasets import load_iris
 from sklearn.model_selection import GridSearchCV
 from sklearn.pipeline import Pipeline
@@ -184,23 +184,28 @@ class Hungry(SVC):
 inner = GridSearchCV(Hungry(), {"C": [0.01, 1]}, cv=2)
 grid = [{"model": [Hungry(C=one) for one in map(float, sys.argv[1:])] + [inner]}]
 search = GridSearchCV(Pipeline([("model", SVC())]), grid, cv=2, n_jobs=2, refit=False)
-with joblib.parallel_config(backend="acme", output_dir="out", local=True, update=True):
+options = {"output_dir": "out", "local": True, "mem_per_call": os.environ.get("MEMORY")}
+with joblib.parallel_config(backend="acme", update=True, **options):
     print(search.fit(*load_iris(return_X_y=True)).cv_results_["mean_test_score"].round(2).tolist())
 """
 
 
 @pytest.mark.skipif(IN_JOBS, reason="it limits the memory of this machine's processes")
 def test_fits_that_lacked_memory_are_made_again():
-    def script(limit, *values):
+    def script(limit, *values, **variables):
         ended = subprocess.run(
             [sys.executable, "-c", HUNGRY, *values],
             preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_DATA, (limit, limit)),
+            env={**os.environ, **variables},
             capture_output=True,
             text=True,
         )
-        assert ended.returncode == 0, ended.stderr
         return ended.stdout.strip(), ended.stderr
 
+    scores, messages = script(25 * 10**8, "0.01", "1", "2", MEMORY="1 GB")
+    assert scores == ""
+    assert "AcmeError: memory ran out in 6 of 8 calls" in messages
+    # The program's own limit would give a loop the same scores.
     scores, messages = script(25 * 10**8, "0.01", "1", "2")
     assert scores == "[0.9, nan, nan, 0.9]"
     assert "memory ran out in 6 of 8 calls" in messages

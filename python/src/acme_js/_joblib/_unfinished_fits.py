@@ -10,7 +10,6 @@ marker, ``repeat`` computes those calls again, and ``unmarked`` unwraps results 
 
 from __future__ import annotations
 
-import json
 import math
 from typing import Any
 
@@ -20,6 +19,7 @@ from acme_js._errors import AcmeError, warn
 from acme_js._map import ParallelMap
 from acme_js._migrations._unmarked_fits import has_lacked_memory
 from acme_js._run import Run
+from acme_js._serve._connection import rows_in
 
 
 def is_unfinished(pmap: ParallelMap, result: Any) -> bool:
@@ -41,9 +41,9 @@ def _is_to_redo(result: Any, attempt: str) -> bool:
 
 def _call_numbers(run: Run) -> list[int]:
     """Returns the call number at each position. The two can differ after an update."""
-    texts: list[str] = []
-    run._read({"op": "table"}, lambda event: texts.append(event["text"]))
-    return [json.loads(line)["call"] for line in "".join(texts).split("\n") if line]
+    numbers: list[int] = []
+    run._read({"op": "table"}, lambda event: numbers.extend(x["call"] for x in rows_in(event)))
+    return numbers
 
 
 def unmarked(results: list[Any], options: dict[str, Any]) -> list[Any]:
