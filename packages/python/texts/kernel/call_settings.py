@@ -65,6 +65,8 @@ class CallSettings:
         self._names += map(global_generators.setting_name, modules)
 
     def add_result(self, value: Any) -> None:
+        if type(value) in (int, float) and not _figures:
+            return
         is_product = _RENDERED in _figures or (_figures and counts_for(OF_FIGURES, value))
         if is_product or _has_figure(value):
             self._names.append(setting_name(OF_FIGURES, "matplotlib"))
@@ -73,6 +75,8 @@ class CallSettings:
             self._names += (setting_name(OF_TEXTS, one) for one in loaded)
 
     def take(self) -> dict[str, str]:
+        if not self._names:
+            return {}
         names, self._names = self._names, []
         return {} if self._digests is None else {x: self._digests.get(x, "") for x in names}
 

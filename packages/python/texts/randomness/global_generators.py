@@ -14,6 +14,7 @@ import contextlib
 import functools
 import random
 import sys
+from collections.abc import Callable
 from typing import Any
 
 from _acme.randomness import generators
@@ -93,6 +94,19 @@ class Span:
         self.source.spans.remove(self)
 
 
+def _view_of(address: Callable[[], int], size: int) -> Any:
+    """Shows a generator's memory, since asking for its state takes as long as a short call.
+
+    Returns None in a Python that cannot do that.
+    """
+    with contextlib.suppress(ImportError):
+        import ctypes
+
+        if sys.implementation.name == "cpython":
+            return (ctypes.c_char * size).from_address(address())
+    return None
+
+
 class _Standard(Global):
     def __init__(self, module: str, generator: Any) -> None:
         super().__init__(module, generator)
@@ -120,9 +134,11 @@ class _Standard(Global):
                 return random.Random, (), self.getstate()
 
         generator.__class__ = Random
+        start, end = object.__basicsize__, _random.Random.__basicsize__
+        self._memory = _view_of(lambda: id(generator) + start, end - start)
 
     def snapshot(self) -> Any:
-        return _random.Random.getstate(self.generator)
+        return self._memory.raw if self._memory else self.generator.getstate()
 
     def drop_spare_number(self) -> None:
         self.generator.gauss_next = None
@@ -154,12 +170,7 @@ class _NumPy(Global):
                 return copy.__reduce__()
 
         self._bits = MT19937(0)
-        self._memory: Any = None
-        with contextlib.suppress(ImportError):
-            import ctypes
-
-            address = self._bits.ctypes.state_address
-            self._memory = (ctypes.c_char * TWISTER_BYTES).from_address(address)
+        self._memory = _view_of(lambda: self._bits.ctypes.state_address, TWISTER_BYTES)
         if type(generator._bit_generator) is plain:
             state = generator.get_state(legacy=False)
             self._bits.__setstate__(generator._bit_generator.__getstate__())
@@ -169,7 +180,6 @@ class _NumPy(Global):
     def snapshot(self) -> Any:
         if self.generator._bit_generator is not self._bits or self._memory is None:
             return generators.digest_of(self.generator)
-        # `get_state` takes longer than a short call.
         return self._memory.raw
 
     def stream(self) -> Any:
