@@ -40,9 +40,10 @@ class LostWrites(InNotebook):
         self.assertEqual(self.written("def f(x, bad): bad.append(x)", args=args), ["bad"])
         closure = "def make(own):\n    def f(x): own.append(x)\n    return f\nf = make([])"
         self.assertEqual(self.written(closure), ["own"])
-        write("lab.py", "rejected = []\ndef f(x): rejected.append(x)")
+        text = "rejected = []\ndef f(x): rejected.append(x)\ndef report(): return len(rejected)"
+        write("lab.py", text)
         self.assertEqual(self.written("from lab import f"), [])
-        self.assertEqual(self.written("import lab", "lab.rejected"), ["rejected"])
+        self.assertEqual(self.written("import lab", "lab.report()"), ["rejected"])
 
     def test_what_the_code_reads_is_left_alone(self):
         self.cell("import types", "model = types.SimpleNamespace(options=by)", "view = out[1:]")

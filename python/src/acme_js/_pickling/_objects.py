@@ -128,7 +128,7 @@ class PickledMap:
 
     def only_written(self) -> list[str]:
         """The names of the containers to which the calls would write in vain."""
-        return only_written(self._map)
+        return only_written(self._map, self.surroundings.state)
 
     def split_generators(
         self, earlier: Children | None, used: dict[int, Any] | None = None
@@ -176,11 +176,11 @@ class PickledMap:
             return
         now = then = self.surroundings
         if is_earlier := _adoption.is_earlier(stored):
-            if stored["parts"] != self._parts() and (now.parts or now.state.changes):
+            if stored["parts"] != self._parts():
                 then = _adoption.former_surroundings(self._map.definition)
             if not former:
                 former = {"references": self.references, "parts": self._own_parts()}
-            names = {*self.found.names(), *now.state.names()}
+            names = {*self.found.names(), *now.state.reach.names}
             name = self._map.definition.name
             former["settings"] = _adoption.adopted_settings(now, names, folder, name)
         if "parts" in former:

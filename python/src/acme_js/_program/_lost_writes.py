@@ -20,8 +20,8 @@ import numpy
 
 from _acme.pickling import definitions
 from acme_js._fingerprints._map_fingerprints import MapFingerprints
+from acme_js._program._stored_state import StoredState
 from acme_js._script import program_texts, text_of
-from acme_js._user_code._reach import Reach
 from acme_js._user_code._source_uses import parse
 from acme_js._user_code._statements import SOURCES_MAX
 
@@ -35,17 +35,15 @@ _WRITERS |= {"remove", "discard", "clear", "fill", "put", "subtract"}
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)
 
 
-def only_written(fingerprints: MapFingerprints) -> list[str]:
+def only_written(fingerprints: MapFingerprints, state: StoredState) -> list[str]:
     """Returns the names of such variables and arguments."""
-    found = fingerprints.found
-    roots = [*found.definitions.values(), *found.imported.values()]
-    reach = Reach(found.users_modules, roots if found.users_modules.files else ())
+    found, reach = fingerprints.found, state.reach
     sent = (one for one in found.definitions.values() if type(one) is types.FunctionType)
     functions = {*reach.functions, *(one for one in sent if not definitions.library_of(one))}
     written: dict[int, tuple[str, Any]] = {}
     read: set[int] = set()
     for function in functions:
-        for name, value, is_written in _containers(function, reach, fingerprints):
+        for name, value, is_written in _containers(function, state, fingerprints):
             if is_written:
                 written.setdefault(id(value), (name, value))
             else:
@@ -56,10 +54,10 @@ def only_written(fingerprints: MapFingerprints) -> list[str]:
 
 
 def _containers(
-    function: types.FunctionType, reach: Reach, fingerprints: MapFingerprints
+    function: types.FunctionType, state: StoredState, fingerprints: MapFingerprints
 ) -> Iterator[tuple[str, Any, bool]]:
     """Yields the containers that a function names, and whether it only writes to each."""
-    values = [*definitions.globals_of(function).items()]
+    reach, values = state.reach, [*definitions.globals_of(function).items()]
     values += [(name, one) for name, _, one in definitions.closure_of(function)]
     # The variables of modules are also named as attributes.
     names = {x for code in definitions.nested_codes(function.__code__) for x in code.co_names}
@@ -73,7 +71,7 @@ def _containers(
         # A parameter that the function never names is neither read nor written.
         if type(value) in _CONTAINERS and (name in uses or not uses):
             # A module may keep notes that the program never looks at.
-            is_wanted = id(value) not in of_modules or name in _names_of_program()
+            is_wanted = id(value) not in of_modules or state.is_used_by_program(name)
             yield name, value, is_wanted and uses.get(name, False)
 
 
@@ -92,15 +90,6 @@ def _parameters(
         parameters = inspect.signature(function, follow_wrapped=False).parameters
         given = {**{name: one.default for name, one in parameters.items()}, **given}
     yield from given.items()
-
-
-def _names_of_program() -> set[str]:
-    return {name for text in program_texts() for name in _names_in(text)}
-
-
-@functools.lru_cache(SOURCES_MAX)
-def _names_in(text: str) -> set[str]:
-    return set(filter(None, map(_name_of, ast.walk(parse(text)))))
 
 
 def _name_of(node: ast.AST) -> str | None:

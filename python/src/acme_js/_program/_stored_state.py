@@ -49,16 +49,16 @@ class StoredState:
         self._links: dict[int, list[Change]] = {}
         self._parts: dict[str, str] = {}
         roots = [*found.definitions.values(), *found.imported.values()]
-        self._reach = Reach(self._modules, roots if self._modules.files else ())
-        self._edited = list(filter(self._is_edited, self._reach.functions))
-        if not self._reach.variables:
+        self.reach = Reach(self._modules, roots if self._modules.files else ())
+        self._edited = list(filter(self._is_edited, self.reach.functions))
+        if not self.reach.variables:
             return
         self._imports = [name for name in self._modules.files if name in found.modules]
-        self._authors = Authors(self._modules, self._reach, self._imports, function)
+        self._authors = Authors(self._modules, self.reach, self._imports, function)
         self._snapshots = Snapshots()
         self._initializer = Reach(self._modules, [initializer])
         self._initialized = assigned_by(self._initializer.functions)
-        self._variables = {Place.of(*k): x for k, x in sorted(self._reach.variables.items())}
+        self._variables = {Place.of(*k): x for k, x in sorted(self.reach.variables.items())}
         for place, before in self._as_imported().items():
             self.changes += self._differences(place, self._variables[place], before)
         self.changes = [one for one in self.changes if not self._is_made_by_workers(one)]
@@ -73,9 +73,9 @@ class StoredState:
         """Returns the map's code fingerprints, extended by those of the changes."""
         return {**parts, **{k: parts.get(k, "") + one for k, one in self._parts.items()}}
 
-    def names(self) -> set[str]:
-        """The names in the code of the user's modules that the map can reach."""
-        return self._reach.names
+    def is_used_by_program(self, name: str) -> bool:
+        """Whether the program itself names a variable of ``reach``, also through its functions."""
+        return name in self._authors.program.named
 
     def steps(self) -> list[Any]:
         """What a process does first. A module is filled before those that import it are loaded."""
@@ -104,7 +104,7 @@ class StoredState:
             )
 
     def _is_edited(self, function: types.FunctionType) -> bool:
-        name, code = self._reach.module_of(function), function.__code__
+        name, code = self.reach.module_of(function), function.__code__
         if name is None or code.co_filename != sys.modules[name].__file__:
             return False
         file = self._file(name)
@@ -117,10 +117,10 @@ class StoredState:
         """What an import makes of each variable that may hold something else now."""
         known: Imported = {}
         doubtful = []
-        edited = {name for name, _ in self._reach.variables}
+        edited = {name for name, _ in self.reach.variables}
         edited = {name for name in edited if self._file(name).was_edited(sys.modules[name])}
         current = (one for one in self._edited if id(one) not in self._found.definitions)
-        edited.update(filter(None, map(self._reach.module_of, current)))
+        edited.update(filter(None, map(self.reach.module_of, current)))
         for place, value in self._variables.items():
             if self._is_as_written(place, value, place.module in edited):
                 continue
@@ -238,7 +238,7 @@ class StoredState:
         """
         stored = {(one.place.module, one.place.steps[0][1]) for one in self.changes}
         derived: set[tuple[str, str]] = set()
-        reached = {module for module, _ in self._reach.variables}
+        reached = {module for module, _ in self.reach.variables}
         for module in filter(reached.__contains__, self._modules.files):
             # Nothing was stored in a module before its own import.
             names = {name for other, name in stored if other != module} | {x for _, x in derived}
@@ -248,7 +248,7 @@ class StoredState:
                 targets = [*statement.binds, *sorted(uses.changed)]
                 if "*" in targets:
                     targets = sorted(names)
-                targets = [x for x in targets if (module, x.split(".")[0]) in self._reach.variables]
+                targets = [x for x in targets if (module, x.split(".")[0]) in self.reach.variables]
                 if isinstance(statement.node, ast.ImportFrom):
                     origins = {x: origin_of(self._modules, module, x) for x in targets}
                     targets = [x for x in targets if origins[x] in stored | derived]
