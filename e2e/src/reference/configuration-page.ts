@@ -54,7 +54,9 @@ function keyProblems(sources: readonly SourceFile[], described: readonly string[
 
 function variableProblems(sources: readonly SourceFile[], described: readonly string[]): string[] {
   const inPython = ["python/src/acme_js/_node.py", "python/hatch_build.py"];
-  const all = [...sources, ...inPython.map((path) => readSource(path))];
+  // The exemptions have patterns, which are no names.
+  const users = sources.filter(({ path }) => !path.includes("/exemptions/"));
+  const all = [...users, ...inPython.map((path) => readSource(path))];
   const text = all.map((source) => withoutComments(source.text)).join("\n");
   const ours = matches(text, /\b(ACME_[A-Z\d]\w*)/g).filter(
     (name) => !name.includes("__") && !listed.notForUsers.test(name),

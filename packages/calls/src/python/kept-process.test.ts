@@ -86,8 +86,8 @@ it("hands over once what it has used in maps without a run folder", () => {
 });
 
 it("names a changed file that no result depends on, but a library may hold", () => {
-  mkdirSync(join(folder, ".cache"));
-  const path = join(folder, ".cache/weights");
+  mkdirSync(join(folder, ".cache/huggingface"), { recursive: true });
+  const path = join(folder, ".cache/huggingface/weights");
   writeFileSync(path, "1");
   const reads = after(readRecord(path));
   expect([reads.reuseBlocker(), reads.takeUnrecorded()]).toEqual([undefined, []]);
