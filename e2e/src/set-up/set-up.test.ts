@@ -16,6 +16,7 @@ writeProject(folder, {
   "node_modules/markup/index.js": `const settings = { tag: "p", marks: "" };
     exports.use = (more) => { Object.assign(settings, more); };
     exports.addMark = (mark) => { settings.marks += mark; };
+    exports.outputTag = (tag) => { settings.tag = tag; };
     exports.quoting = (mark) => { settings.quote = mark; };
     exports.parse = (text) => settings.tag + settings.marks + (settings.quote ?? "") + exports.log.prefix + text;
     exports.writeOut = () => { require("fs").appendFileSync("written.txt", "x"); };
@@ -239,6 +240,16 @@ describe.concurrent("a map stops", { timeout }, () => {
         `import { getModel, predict } from "./lazy.mjs";
         predict(1); getModel(5); await mapOver(predict, [1]);`,
         /'model.scale' has another value/,
+      ],
+      [
+        "for a setter that is named like an action",
+        'markup.outputTag("b"); await mapOver(fit, [1]);',
+        /outputTag/,
+      ],
+      [
+        "for an option beside one of logging",
+        "markup.use({ verbose: true, tag: Date.now() }); await mapOver(fit, [1]);",
+        /another value/,
       ],
       ["for a counter in a module", "await mapOver((x) => x + nextId(), [1]);", /changes 'ids'/],
       [

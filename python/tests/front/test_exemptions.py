@@ -49,6 +49,7 @@ class Lists(unittest.TestCase):
             "hydra": "hydra.run | hydra.runs",
         }
         self.check(settings.WITHOUT_EFFECT, of_none)
+        self.assertEqual({"hydra", "matplotlib"} & {*settings.MAY_BE_UNREADABLE}, {"hydra"})
 
     def test_statements_that_are_sent_otherwise(self) -> None:
         cases = {

@@ -51,6 +51,9 @@ WITHOUT_EFFECT = {
     "hydra": one_of("hydra.run"),
 }
 
+#: A map does not stop if the settings of these cannot be read, since all are in that list.
+MAY_BE_UNREADABLE = ("cvxpy", "hydra", "sys", "logging")
+
 
 def role_of(library: str, setting: str) -> str:
     name = f"{library}.{setting}"

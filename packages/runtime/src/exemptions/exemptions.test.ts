@@ -19,7 +19,9 @@ function check<Table extends Record<string, RegExp>>(
   const patterns = Object.values(table);
   describe(title, () => {
     test.each(Object.keys(table))("%s", (key) => {
-      const [caught = [], misses = []] = (cases[key] as string).split(" | ").map((text) => text.split(" "));
+      const [caught = [], misses = []] = (cases[key] as string)
+        .split(" | ")
+        .map((text) => text.split(" "));
       expect(misses).not.toEqual([]);
       expect(caught.filter((name) => !table[key]?.test(name))).toEqual([]);
       expect(misses.filter((name) => patterns.some((one) => one.test(name)))).toEqual([]);

@@ -9,7 +9,7 @@ from __future__ import annotations
 import sys
 from typing import Any
 
-from _acme.exemptions.settings import OF_ALL, OF_FIGURES, OF_TEXTS, role_of
+from _acme.exemptions.settings import MAY_BE_UNREADABLE, OF_ALL, OF_FIGURES, OF_TEXTS, role_of
 from _acme.importing import versions
 from _acme.kernel import call_settings
 from _acme.kernel.settings import LIBRARIES
@@ -27,8 +27,6 @@ from acme_js._program._upgrades import upgrades
 STATEMENTS_SHOWN = 5
 
 _INITIALIZER = "in a function, and pass that function as initializer="
-#: A map need not stop if the settings of these cannot be read.
-_WITHOUT_VALUES = ("cvxpy", "matplotlib", "hydra", "sys", "logging")
 
 
 class Surroundings:
@@ -109,7 +107,7 @@ class Surroundings:
             try:
                 settings[name] = library.read(sys.modules[name]) if name in sys.modules else {}
             except Exception as error:
-                if initializer is None and name not in _WITHOUT_VALUES and name in reach:
+                if initializer is None and name not in MAY_BE_UNREADABLE and name in reach:
                     self._refusals.append(
                         f"the settings of this version of {name} cannot be read ({error!r}): make "
                         f"those that you need, if any, {_INITIALIZER}"
