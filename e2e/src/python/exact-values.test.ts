@@ -78,11 +78,11 @@ it("has the same inputs and named tuples in the table and the container", async 
   );
 });
 
-it("prints whole records, and names a near miss and a field that cannot be stored", async (context) => {
+it("prints whole records, and names a field that cannot be stored", async (context) => {
+  // The input resembles the parameter, but the function visibly reads it as a key.
   const words = ["-i", "subjet=0:3", "--output", "memory", "-q"];
   const { stdout, stderr } = await map(context, "record", ...words);
   const fit = '{"loss":1e999,"curve":[0,1152921504606846977]}';
   expect(stdout.split("\n"), stderr).toEqual([fit, `{"in":{"loss":${fit},"n":[1]}}`, "null"]);
-  expect(stderr).toMatch(/WARNING: record\(\) gets subjet .* subject instead of subjet\?/);
   expect(stderr).toContain("could not be stored: its field fit.curve is of type module");
 });

@@ -44,7 +44,7 @@ const block = `
 import os, time, joblib, acme_js.joblib
 
 def square(x):
-    open(f"began-{x}-{os.environ['SLURM_JOB_ID']}", "w").close()
+    open(f"began-{x}-{os.environ['SLURM_JOB_ID']}.log", "w").close()
     while x >= 2 and "hold" in os.listdir():
         time.sleep(0.2)
     return x * x

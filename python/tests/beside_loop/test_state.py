@@ -5,7 +5,7 @@
 
 The objects have been used, so their caches are filled. A change that the library rejects or undoes
 when it unpickles the copy is skipped. An entry may leave the fingerprint as it is only if it is
-listed, here or in ``_caches._CACHES``.
+listed, here or in ``exemptions.objects.CACHES``.
 """
 
 import contextlib
@@ -25,7 +25,7 @@ sys.path.insert(0, str(HERE.parents[1] / "src"))
 from loop_outcomes import in_fork  # noqa: E402
 from pickled_entries import Graph  # noqa: E402
 
-from acme_js._fingerprints._caches import _CACHES  # noqa: E402
+from _acme.exemptions.objects import CACHES  # noqa: E402
 from acme_js._fingerprints._fingerprint import Fingerprints  # noqa: E402
 from acme_js._fingerprints._libraries import ancestry  # noqa: E402
 
@@ -68,7 +68,7 @@ IGNORED = {
 def is_listed(link):
     entry = str(link).removeprefix(type(link.owner).__name__)
     for name in ancestry(type(link.owner)):
-        if not _CACHES.get(name, set()).isdisjoint(link.keys[1:3]):
+        if not CACHES.get(name, set()).isdisjoint(link.keys[1:3]):
             return True
         if name in IGNORED and re.match(IGNORED[name], entry):
             return True

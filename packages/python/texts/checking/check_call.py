@@ -43,7 +43,7 @@ def verdict_of(request: Request) -> dict[str, str]:
 
 
 def parameters_of(request: Request) -> dict[str, object]:
-    """Returns the parameter names of the function and its decorators, and the keys that it reads."""
+    """Returns the parameter names of the function and its decorators, and the keys it reads."""
     outline, is_plain = _outline(request)
     function = outline if outline is not None and is_plain else _imported(request)
     layers = rules.with_wrapped(rules.layers_of(function))
