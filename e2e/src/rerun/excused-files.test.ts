@@ -87,3 +87,48 @@ test("a program's results are doubtful under another LC_ALL, and after a library
   await project.succeeds(...update, "--redo", "doubtful");
   expect(await text()).toBe("1");
 });
+
+const children = {
+  "tool.sh": 'echo "$CUT"',
+  "run.py": `import subprocess
+def run(x):
+    return float(subprocess.check_output("echo $(($(sh tool.sh) * $GAIN))", shell=True))`,
+  "run.mjs": `import { execSync } from "node:child_process";
+export const run = (x) => Number(execSync("echo $(($(sh tool.sh) * $GAIN))"));`,
+};
+
+test.each([["run.py#run", "--python", "python3"], ["./run.mjs#run"]])(
+  "the variables of a function's child processes count: %s",
+  async (...words) => {
+    const project = new Project(children);
+    for (const [CUT, GAIN, value] of [
+      ["2", "3", 6],
+      ["5", "3", 15],
+      ["5", "4", 20],
+    ] as const) {
+      project.variables = { CUT, GAIN };
+      await project.succeeds("map", ...words, "-i", "1", "-o", "out", "--update");
+      expect(await valuesOf(project)).toEqual([value]);
+    }
+  },
+);
+
+test("a credential in --env is renewed without a call, and the next call gets the new one", async () => {
+  const project = new Project();
+  const map = (key: string, inputs: string) =>
+    project.succeeds(
+      ...[
+        "map",
+        "-c",
+        "printenv STORE_API_KEY",
+        "--env",
+        `STORE_API_KEY=${key}`,
+        "--reads",
+        "numbers",
+      ],
+      ...["--env", "AT={0}", "-i", inputs, "-o", "out", "--update"],
+    );
+  await map("1", "a");
+  await map("2", "a,b");
+  expect(await valuesOf(project)).toEqual([1, 2]);
+});

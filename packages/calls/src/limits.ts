@@ -108,6 +108,8 @@ export const observerLimits = Object.freeze({
   linksPerPath: 40,
   /** How much of an installed program is hashed. */
   programBytes: 2 ** 20,
+  /** The largest script of a child process that is searched for the names of variables. */
+  scriptBytes: 2 ** 20,
   /** For how many sessions a thread remembers what it has recorded. */
   cachedSessions: 8,
   /** How many folders and programs have their classification cached. */

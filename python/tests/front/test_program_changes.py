@@ -2,6 +2,9 @@
 
 import decimal
 import functools
+import subprocess
+import sys
+import unittest
 
 import numpy as np
 import pandas as pd
@@ -70,6 +73,19 @@ class LostWrites(InNotebook):
 
 
 class Changes(InNotebook):
+    @unittest.skipIf(sys.version_info < (3, 11), "frames have no column")
+    def test_a_setter_on_the_line_of_the_map_has_run(self):
+        lines = [
+            "import calendar, acme_js",
+            "def f(month): return calendar.monthcalendar(2020, month)[0].count(0)",
+            "pmap = acme_js.ParallelMap(f, [1], output_dir='out', n_workers=1, progress=False)",
+            "calendar.setfirstweekday(2); pmap.compute(); calendar.setfirstweekday(5); pass",
+            "print(pmap.results[0])",
+        ]
+        write("week.py", "\n".join(lines))
+        ended = subprocess.run([sys.executable, "week.py"], capture_output=True, text=True)
+        self.assertEqual(ended.stdout, "0\n", ended.stderr)
+
     def test_compute_sees_lists_as_they_are_now(self):
         self.cell("def f(x, y=1): return x * y")
         xs = [1, 2]

@@ -24,6 +24,7 @@ import type { CommandSpec } from "../command/program-result.js";
 import { observerLimits } from "../limits.js";
 import { SeenFolders } from "../observe/current-state.js";
 import { type FileActivity, fileActivity } from "../observe/file-activity.js";
+import { scriptText } from "../observe/file-roles.js";
 import {
   type Disturbance,
   type DisturbanceRules,
@@ -32,7 +33,7 @@ import {
 import { OverwriteLogs } from "../observe/overwrites/overwrite-log.js";
 import { findProgram, isChosenByPath, softwareVersion } from "../observe/software.js";
 import { UserFiles } from "../observe/user-files.js";
-import { isUsersVariable } from "../observe/variables.js";
+import { isUsersVariable, variablesNamedIn } from "../observe/variables.js";
 import type { CallRecords } from "../task-context.js";
 
 /** The settings for observing the calls of a plan. */
@@ -99,6 +100,7 @@ export class SessionWatch {
   readonly #userFiles = new Map<string, UserFiles>();
   /** The ids of the lists that are stored, by their hash. */
   readonly #listIds = new Map<string, string>();
+  readonly #scriptVariables = new Map<string, readonly string[]>();
   readonly #commonKeys = new Set<string>();
   /** How many entries this slot may still store for calls that exceed `entriesPerCall`. */
   #reserve: number = observerLimits.spareEntries;
@@ -130,7 +132,20 @@ export class SessionWatch {
       isExcluded: (path) => isModule(path) || results.some((one) => path.startsWith(one)),
     });
     if (records.unavailable !== undefined) activity.gaps.push(records.unavailable);
-    return activity;
+    // The plan has searched the scripts of a command.
+    if (this.rules.command !== undefined || activity.executed.size === 0) return activity;
+    const ofScripts = activity.used.flatMap(([kind, path]) =>
+      kind === "code" ? this.#variablesIn(path) : [],
+    );
+    return { ...activity, variables: new Set([...activity.variables, ...ofScripts]) };
+  }
+
+  /** Programs have no hooks for variables, so those count that a script of a function's child process names. */
+  #variablesIn(script: string): readonly string[] {
+    const isSet = (name: string) => this.rules.variables.has(name);
+    return getOrInsert(this.#scriptVariables, script, () => [
+      ...variablesNamedIn(scriptText(script), isSet),
+    ]);
   }
 
   /** Returns how other calls have disturbed a call, or may have been disturbed by it. */

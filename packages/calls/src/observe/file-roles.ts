@@ -1,18 +1,29 @@
 // What a call's use of a file means if that file is not its data, but an entry of a cache or a library's settings.
 // Neither is ever a call's product: what it writes there is recorded as updated, so that other calls can tell the
 // run's own changes from later ones.
+import { readFileSync } from "node:fs";
 import {
   absentFile,
   type Dependency,
   type FileStamp,
   type Output,
   stampFrom,
+  stampOf,
   statOf,
 } from "@acme/runs/write";
+import { orElse } from "@acme/runtime/values";
+import { observerLimits } from "../limits.js";
 import type { PathUse } from "./path-uses.js";
 import type { FileRecord } from "./record-file.js";
 
 const scriptName = /\.(?:r|py|sh|bash|m|jl|pl|pm|rb|[cm]?[jt]s|awk|do|lua|tcl|jar|class)$/i;
+
+/** Returns "" for a compiled program, and for a file that is too large to be written by hand. */
+export function scriptText(path: string): string {
+  if ((stampOf(path)?.bytes ?? Infinity) > observerLimits.scriptBytes) return "";
+  const text = orElse(() => readFileSync(path, "latin1"), "");
+  return scriptName.test(path) || text.startsWith("#!") ? text : "";
+}
 
 export const isCode = ({ kind, path }: FileRecord): boolean =>
   kind === "X" || kind === "C" || scriptName.test(path);

@@ -1,10 +1,13 @@
 // acme cannot see the files that a JavaScript call's child processes and threads use. So `hookGaps` records each
 // one that the user's code starts as a "gap": a reason why the call's list of dependencies may be incomplete.
+
 import childProcess from "node:child_process";
 import { resolve } from "node:path";
 import workerThreads from "node:worker_threads";
+import { scriptText } from "./file-roles.js";
 import { type HookContext, intercept } from "./node-intercept.js";
 import { namesIn } from "./overwrites/core/named-files.js";
+import { variablesNamedIn } from "./variables.js";
 
 const firstWord = (command: unknown): string => /\S+/.exec(String(command))?.[0] ?? "sh";
 
@@ -14,14 +17,20 @@ function spawnedProgram([options]: unknown[]): string {
   return file === "/bin/sh" && args?.[1] === "-c" ? firstWord(args[2]) : file;
 }
 
-/** The paths that the arguments of a function of `child_process` name. */
-function namedPaths(args: readonly unknown[]): string[] {
+/** The words in the arguments of a function of `child_process`, and the paths that they name. */
+function commandOf(args: readonly unknown[]): { words: string[]; paths: string[] } {
   const options = args.find(
     (one) => typeof one === "object" && one !== null && !Array.isArray(one),
   );
-  const { cwd, args: words = [] } = Object(options) as { cwd?: string; args?: unknown[] };
-  const commandLine = [...args.flat(), ...words].filter((one) => typeof one === "string");
-  return namesIn(commandLine).map((name) => resolve(cwd ?? "", name));
+  const { cwd, args: rest = [] } = Object(options) as { cwd?: string; args?: unknown[] };
+  const words = [...args.flat(), ...rest].filter((one) => typeof one === "string");
+  return { words, paths: namesIn(words).map((name) => resolve(cwd ?? "", name)) };
+}
+
+function variablesOf(args: readonly unknown[]): Set<string> {
+  const { words, paths } = commandOf(args);
+  const text = [...words, ...paths.map(scriptText)].join("\n");
+  return variablesNamedIn(text, (name) => Object.hasOwn(process.env, name));
 }
 
 export function hookGaps({ recording, findCaller }: HookContext): void {
@@ -32,7 +41,9 @@ export function hookGaps({ recording, findCaller }: HookContext): void {
       recording.add({ kind: `G ${reason}`, path });
       if (reason !== "child") return proceed();
       // A child is taken to read the files that it is told of, which another call may overwrite meanwhile.
-      recording.reads.push(...(recording.quietly(() => namedPaths(args)) ?? []));
+      recording.reads.push(...(recording.quietly(() => commandOf(args).paths) ?? []));
+      for (const name of recording.quietly(() => variablesOf(args)) ?? [])
+        recording.add({ kind: "V", path: name });
       const markReads = recording.beginMarks([]) ?? (() => {});
       if (self instanceof childProcess.ChildProcess) {
         self.once("exit", markReads);

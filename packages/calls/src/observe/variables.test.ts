@@ -39,7 +39,7 @@ test("JOB_ID is the job's only under Grid Engine", () => {
   expect(environments.map((env) => isUsersVariable("JOB_ID", env))).toEqual([true, false]);
 });
 
-test.each(["HIGH_PASS", "DB_PASS", "EOS_TOKEN"])(
+test.each(["HIGH_PASS", "DB_PASS", "DB_PW", "EOS_TOKEN"])(
   "%s counts, by a hash that only its user can make",
   (name) => {
     const folder = mkdtempSync(join(tmpdir(), "acme-variables-"));
@@ -61,3 +61,9 @@ test.each(["HIGH_PASS", "DB_PASS", "EOS_TOKEN"])(
     expect(statSync(join(folder, "ada/key")).mode & 0o777).toBe(0o600);
   },
 );
+
+test("an address with a password has no public hash", () => {
+  const stateOf = (value: string) => variableState("DATABASE_URL", { DATABASE_URL: value });
+  expect(stateOf("postgres://ada:secret@db/study")).toContain("@");
+  expect(stateOf("postgres://db:5432/study")).not.toContain("@");
+});

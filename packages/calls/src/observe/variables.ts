@@ -7,6 +7,7 @@ import {
   isCredential,
   isForeignVariable,
   mayBeCredential,
+  possibleLoginVariables,
 } from "@acme/runtime/exemptions";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -24,8 +25,18 @@ export function variableState(name: string, env: Environment = process.env): str
   const value = Object.hasOwn(env, name) ? env[name] : undefined;
   if (value === undefined) return "";
   if (isCredential(name, value)) return credentialState;
-  if (!mayBeCredential(name)) return hash("sha256", value).slice(0, 16);
+  if (!mayBeCredential(name, value)) return hash("sha256", value).slice(0, 16);
   const key = usersKey();
   const digest = createHmac("sha256", key).update(`${name}=${value}`).digest("hex");
   return hash("sha256", key).slice(0, 8) + privateStateMark + digest.slice(0, 16);
+}
+
+/** Such as `${RATE:-1}`, `Sys.getenv("RATE")` and `os.environ.get("RATE")`, which also work if it is not set. */
+const optionalRead = /(?<=\$\{)\w+(?=:?[-=+])|(?<=env(?:iron)?(?:\.get)?[.([]\s*["']?)[A-Z]\w*/g;
+
+/** The variables that a script or command line may read: each set one that is a word of it, and the optional ones. */
+export function variablesNamedIn(text: string, isSet: (name: string) => boolean): Set<string> {
+  const words = new Set(text.match(/\b[A-Za-z_]\w*/g));
+  const named = [...words].filter((word) => isSet(word) && !possibleLoginVariables.test(word));
+  return new Set([...named, ...(text.match(optionalRead) ?? [])]);
 }

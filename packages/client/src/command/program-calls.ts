@@ -165,7 +165,7 @@ function rejectChangedVariables({ script }: CommandSpec): void {
   // The plan compares possible credentials, whose states only their owner can make. Earlier releases stored nothing
   // for an empty variable.
   const isSame = (name: string, state: string) =>
-    (mayBeCredential(name) && state !== "") ||
+    (mayBeCredential(name, process.env[name]) && state !== "") ||
     state === variableState(name) ||
     (state === "" && !process.env[name]);
   const [name] =

@@ -11,16 +11,17 @@ from __future__ import annotations
 import functools
 import itertools
 import os
+import re
 import sys
 import types
 import typing
 from _thread import get_ident
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from _acme.exemptions.accesses import SETTINGS_LIBRARIES
 from _acme.importing.places import PATHS_MAX, Places
-from _acme.observing.openers import hide_wrappers
+from _acme.observing.openers import Opener, after_import, hide_wrappers
 
 #: The modules whose functions access a mapping on behalf of their caller.
 MAPPING_MODULES = {
@@ -39,6 +40,8 @@ WRITERS = {"pop", "popitem", "clear", "setdefault", "update", "__ior__"}
 COPIERS = {"__iter__", "copy", "__or__", "__ror__"}
 #: Before Python 3.12, these have frames of their own.
 COMPREHENSIONS = ("<dictcomp>", "<listcomp>", "<setcomp>", "<genexpr>")
+
+_SHELL_READ = re.compile(r"\$\{?([A-Za-z_]\w*)")
 
 #: The contents of both ``os.environ`` and ``os.environb``.
 _data: dict[bytes, bytes] = vars(os.environ)["_data"]
@@ -87,6 +90,37 @@ class VariableReads:
             return iterate(mapping)
 
         kind.__iter__ = __iter__  # type: ignore[method-assign]
+        # Pickles name it as a function of `posix`.
+        system = Opener(os.system, self._running)
+        for holder in (os, sys.modules["posix"]):
+            vars(holder)["system"] = system
+        after_import("subprocess", self._wrap_subprocess)
+
+    def _wrap_subprocess(self, module: types.ModuleType) -> None:
+        # A module of the user's may have the name of a standard one.
+        original = getattr(getattr(module, "Popen", None), "__init__", None)
+        if not isinstance(original, types.FunctionType):
+            return
+
+        @functools.wraps(original)
+        def __init__(process: Any, /, *args: Any, **keywords: Any) -> None:
+            try:
+                self._running(functools.partial(original, process), args, keywords)
+            except BaseException as error:
+                hide_wrappers(error)
+                raise
+
+        module.Popen.__init__ = __init__
+
+    def _running(
+        self, function: Callable[..., Any], args: Sequence[Any], keywords: Mapping[str, Any]
+    ) -> Any:
+        """Starts a program, and notes the variables that a shell expands in its command line."""
+        command = args[0] if args else keywords.get("args")
+        for word in command if isinstance(command, (list, tuple)) else [command]:
+            for name in _SHELL_READ.findall(word) if isinstance(word, str) else ():
+                self._note_read(_encoded(name))
+        return function(*args, **keywords)
 
     def begin_map(self) -> None:
         """A reused process has undone what the last map had set."""

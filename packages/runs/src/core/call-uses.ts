@@ -45,6 +45,15 @@ export class CallUses {
     return paths;
   }
 
+  /** The paths that were read, listed or found, and the patterns that were expanded. */
+  places(): string[] {
+    return this.#entries().flatMap((entry) => {
+      const [kind, name, state] = entry;
+      const isFound = /^(?:listing|glob|path|size|age)$/.test(kind) && state !== "absent";
+      return isRead(entry) || isFound ? name : [];
+    });
+  }
+
   /** Whether the call has recorded the version of a file that it got. */
   hasOwnVersion(path: string): boolean {
     const isOwn = ([kind, name, state]: Dependency) =>

@@ -13,7 +13,7 @@ import {
   privateStateMark,
 } from "./dependency.js";
 import type { Difference } from "./difference.js";
-import { folderOf, typeOf } from "./file-names.js";
+import { familyOf, folderOf, typeOf } from "./file-names.js";
 import { type FileStamp, isAbsent } from "./file-versions.js";
 import type { Evidence } from "./plan-types.js";
 import { leadsElsewhere } from "./pointers.js";
@@ -35,6 +35,8 @@ export interface CallFacts {
   readonly groups: readonly FileGroup[];
   /** The files that it has read, and the folders that hold them, with a final slash. */
   reads(): ReadonlySet<string>;
+  /** The paths that it has read, listed or found. */
+  places(): readonly string[];
   /** Whether the call may have asked for this file's size unobserved, and has read no file below the folder. */
   mayGoBySize(path: string, folder: string): boolean;
 }
@@ -202,6 +204,7 @@ function listingChange(difference: Difference, call: CallFacts, run: RunFacts): 
     counts.set(kind, (counts.get(kind) ?? 0) + 1);
     if (reads.has(path)) readCounts.set(kind, (readCounts.get(kind) ?? 0) + 1);
   }
+  const readFamilies = new Set(Array.from(readCounts.keys(), familyOf));
   const notes = oldPaths.filter(isNote);
   const areNotesData =
     notes.some((path) => reads.has(path)) ||
@@ -213,7 +216,7 @@ function listingChange(difference: Difference, call: CallFacts, run: RunFacts): 
       return "outdated";
     if (isNote(path)) {
       if (!areNotesData) return undefined;
-    } else if (readCount === undefined) {
+    } else if (readCount === undefined && !readFamilies.has(familyOf(kind))) {
       const isAside = kind === acmesKind || isIncidental(path);
       // A walk through the project also lists the folders of runs, which mostly hold acme's files.
       const isLikeMost = isMostCommon(kind, counts) && !run.isAcmes(`${folder}/`);

@@ -26,6 +26,9 @@ test.each([
     "v/license_plate.jpg",
     "doubtful: v/license_plate.jpg is new",
   ],
+  ["v/a.jpg", "file v/a.jpg", "v/b.png", "doubtful: v/b.png is new"],
+  ["v/a.nii", "file v/a.nii", "v/b.nii.gz", "doubtful: v/b.nii.gz is new"],
+  ["v/a.csv", "file v/a.csv", "v/b.png, v/b.gz", "current"],
   ["v/a.txt, v/b.txt", "file v/a.txt", "v/notes.txt, v/README.txt", "current"],
   ["v/a.txt, v/b.txt", "file v/a.txt, file v/b.txt", "v/notes.txt", "outdated: v/notes.txt is new"],
 ])("a call lists %s and reads %s; after %s: %s", (files, read, edits, verdict) => {
@@ -79,4 +82,10 @@ test.each([
   const run = runWithoutNames(["a"], `variable HIGH_PASS=${state}`);
   const common: Dependency[] = [["variable", "HIGH_PASS", "mine@1"]];
   expect(run.run(() => ({ common })).verdicts()).toEqual([verdict]);
+});
+
+test("a variable also leads to a folder that a call has only listed", () => {
+  const settings = ["pointer DIR", "pointer DIR"];
+  const files = "old/a, new/b, pointer DIR=/study/old";
+  expect(verdictAfter(files, "listing old", "pointer DIR=/study/new", settings)).toBe(leads);
 });

@@ -13,3 +13,20 @@ export function typeOf(path: string): string {
   // The parts of a split file, such as `reads.001`, belong together.
   return type.toLowerCase().replace(/^\.\d+/, ".0");
 }
+
+/** Types that one reader takes alike. */
+const families = [
+  /^\.(?:png|jpe?g|tiff?|gif|bmp|webp)$/,
+  /^\.[ct]sv$/,
+  /^\.ya?ml$/,
+  /^\.xlsx?$/,
+  /^\.(?:h5|hdf5?)$/,
+  /^\.(?:fq|fastq)$/,
+  /^\.(?:fa|fna|fasta)$/,
+];
+
+/** The same for types that differ only in their spelling or compression, as `.jpg` and `.jpeg` or `.nii.gz` do. */
+export function familyOf(type: string): string {
+  const plain = type.replace(/(?<=.)\.(?:gz|bz2|xz|zst)$/, "");
+  return families.find((one) => one.test(plain))?.source ?? plain;
+}

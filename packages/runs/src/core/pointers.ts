@@ -19,8 +19,8 @@ export interface Pointers {
 interface Reader {
   readonly isFullyObserved: boolean;
   readonly groups: readonly FileGroup[];
-  /** The files that it has read, and the folders that hold them, with a final slash. */
-  reads(): ReadonlySet<string>;
+  /** The paths that it has used. */
+  places(): readonly string[];
 }
 
 interface Surroundings {
@@ -57,8 +57,12 @@ export function leadsElsewhere(
     call.groups.some((group) =>
       getOrInsert(groupSets, group, () => new Set(group.files)).has(path),
     );
-  return [...call.reads()].some((path) => {
-    if (path.endsWith("/") || isArgument(path)) return false;
+  const isInArgument = (path: string) =>
+    call.groups.some(
+      ({ kind, listing = "" }) => kind === "folder" && `${path}/`.startsWith(listing.slice(0, -1)),
+    );
+  return call.places().some((path) => {
+    if (isArgument(path) || isInArgument(path)) return false;
     return wasLedTo(path) || added.some((root) => hasNamesake(root, path, today));
   });
 }
@@ -66,7 +70,7 @@ export function leadsElsewhere(
 /** Whether another file at or below `root` has a path that ends like this one. */
 function hasNamesake(root: string, path: string, today: Today): boolean {
   if (`${path}/`.startsWith(`${root}/`)) return false;
-  if (nameOf(root) === nameOf(path)) return true;
+  if (nameOf(root) === nameOf(path) && today.value("path", root) === "file") return true;
   const names = today.names(root);
   return path.split("/").some((part, at, parts) => {
     if (at === parts.length - 1) return names.includes(part);

@@ -37,7 +37,7 @@ describe("a listed folder", () => {
     [all, "raw/c.csv", "outdated: raw/c.csv is new"],
     [all, "raw/c.CSV", "outdated: raw/c.CSV is new"],
     [all, "-raw/b.csv", "outdated: raw/b.csv was deleted"],
-    [all, "raw/c.json, raw/c.csv.gz, raw/s3/x.nii, -raw/meta.json", "current"],
+    [all, "raw/c.json, raw/c.json.gz, raw/s3/x.nii, -raw/meta.json", "current"],
     ["file raw/a.csv", "raw/c.csv", "doubtful: raw/c.csv is new"],
     ["file raw/a.csv", "-raw/b.csv", "doubtful: raw/b.csv was deleted"],
     ["file raw/a.csv", "raw/b.csv=2", "current"],

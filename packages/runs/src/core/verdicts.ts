@@ -229,6 +229,7 @@ export class Verdicts {
       groups,
       isFullyObserved: !hasGaps && !isEarlier,
       reads: () => uses.reads(),
+      places: () => uses.places(),
       mayGoBySize: (path, folder) => uses.mayGoBySize(path, folder, isEarlier),
       hasOwnVersion: (path) => uses.hasOwnVersion(path),
     };

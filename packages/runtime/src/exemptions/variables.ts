@@ -120,7 +120,12 @@ const isCredentialName = matcherOf(credentials);
 export const isCredential = (name: string, value: string): boolean =>
   isCredentialName(name) || (tokenName.test(name) && isRandom(value));
 
+const possibleName =
+  /(?:^|_)(?:TOKEN|SECRET|CREDENTIAL|PASS|PWD?|PIN|AUTH|LOGIN)$|PASSW(?:OR)?D|PASSPHRASE/i;
+
+/** The address of a database may include its password. */
+const valueWithPassword = /:\/\/[^/@]*:[^/@]+@|\b(?:password|pwd)=/i;
+
 /** Whether a variable may be a credential, as `DB_PASS` is and `HIGH_PASS` is not. Such a one counts, in private. */
-export const mayBeCredential = (name: string): boolean =>
-  isCredentialName(name) ||
-  /(?:^|_)(?:TOKEN|SECRET|CREDENTIAL|PASS|PWD)$|PASSW(?:OR)?D|PASSPHRASE/i.test(name);
+export const mayBeCredential = (name: string, value = ""): boolean =>
+  isCredentialName(name) || possibleName.test(name) || valueWithPassword.test(value);

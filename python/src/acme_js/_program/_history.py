@@ -12,6 +12,7 @@ import collections
 import contextlib
 import dataclasses
 import inspect
+import itertools
 import re
 import sys
 import threading
@@ -108,15 +109,15 @@ class History:
     def add_program(self) -> None:
         main = vars(sys.modules["__main__"])
         frames = [one for one in program_stack() if is_users_scope(one.f_globals)]
-        running = [x.f_lineno for x in frames if x.f_globals is main and _is_module(x)]
+        running = [_position(x) for x in frames if x.f_globals is main and _is_module(x)]
         cells = program_texts() if is_users_scope(main) else []
         failed = _failed_lines()
         for self._cell, cell in enumerate(cells):
             source = without_magic(cell)
             is_running = bool(running) and self._cell == len(cells) - 1
             # The code below a magic has a frame of its own.
-            line = running[-(source != cell)] if is_running else failed.get(self._cell, 0)
-            statements = statements_of(source, 0, line)
+            position = running[-(source != cell)] if is_running else (failed.get(self._cell, 0), 0)
+            statements = statements_of(source, 0, *position)
             if not is_running:
                 # The `with` blocks around a failure have ended.
                 statements = [one for one in statements if not isinstance(one.node, ast.withitem)]
@@ -132,7 +133,7 @@ class History:
     def _add_frame(self, frame: types.FrameType) -> None:
         code, is_module = frame.f_code, _is_module(frame)
         first_line = 0 if is_module else code.co_firstlineno
-        statements = statements_of(text_of(code.co_filename), first_line, frame.f_lineno)
+        statements = statements_of(text_of(code.co_filename), first_line, *_position(frame))
         outer = self._scope_of(frame.f_globals)
         scope = outer if is_module else _local_scope(code, _locals_of(frame), outer)
         self._add(statements, scope, [], ())
@@ -194,6 +195,13 @@ def _lazily_exported(package: Any, name: str) -> Any:
     prefix = f"{package.__name__}."
     modules = (one for key, one in sys.modules.copy().items() if key.startswith(prefix))
     return next((members_of(one)[name] for one in modules if name in members_of(one)), UNKNOWN)
+
+
+def _position(frame: types.FrameType) -> tuple[int, int]:
+    """The line and column that a frame has reached. Python 3.10 does not tell the column."""
+    positions: Any = getattr(frame.f_code, "co_positions", tuple)()
+    line, _, column, _ = next(itertools.islice(positions, frame.f_lasti // 2, None), (0, 0, 0, 0))
+    return frame.f_lineno, (column or 0) if line == frame.f_lineno else 0
 
 
 def _is_module(frame: types.FrameType) -> bool:

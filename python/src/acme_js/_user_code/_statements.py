@@ -45,10 +45,12 @@ def without_magic(cell: str) -> str:
 
 
 @functools.lru_cache(SOURCES_MAX)
-def statements_of(source: str, first_line: int = 0, line: int = 0) -> list[Statement]:
+def statements_of(
+    source: str, first_line: int = 0, line: int = 0, column: int = 0
+) -> list[Statement]:
     """The statements of the module, or of the function that starts at ``first_line``.
 
-    With ``line``, only those that may have run when execution is there.
+    With ``line`` and ``column``, only those that may have run when execution is there.
     """
     body = parse(source).body
     if first_line:
@@ -59,7 +61,7 @@ def statements_of(source: str, first_line: int = 0, line: int = 0) -> list[State
             and min(one.lineno for one in (node, *node.decorator_list)) == first_line
         )
         body = next((one.body for one in functions), [])
-    return list(_before(body, line, is_in_loop=False) if line else _whole(body, ()))
+    return list(_before(body, line, column, is_in_loop=False) if line else _whole(body, ()))
 
 
 def _whole(body: Sequence[ast.stmt], conditions: tuple[Condition, ...]) -> Iterator[Statement]:
@@ -79,26 +81,28 @@ def _whole(body: Sequence[ast.stmt], conditions: tuple[Condition, ...]) -> Itera
             conditions += ((node.test, False) if isinstance(node, ast.If) and is_guard else None,)
 
 
-def _before(body: Sequence[ast.stmt], line: int, is_in_loop: bool) -> Iterator[Statement]:
+def _before(
+    body: Sequence[ast.stmt], line: int, column: int, is_in_loop: bool
+) -> Iterator[Statement]:
     """Yields the statements of a block that may have run before execution reached ``line``."""
     if is_in_loop:
         # An earlier round may have run what follows.
         yield from _whole([one for one in body if one.lineno > line], (None,))
     for node in body:
-        if (node.end_lineno or 0) < line:
+        if (node.end_lineno or 0, node.end_col_offset or 0) <= (line, column):
             # Execution has got past it, so it has not returned.
             yield from _whole([node], ())
         elif node.lineno <= line:
-            yield from _inside(node, line, is_in_loop)
+            yield from _inside(node, line, column, is_in_loop)
 
 
-def _inside(node: ast.stmt, line: int, is_in_loop: bool) -> Iterator[Statement]:
+def _inside(node: ast.stmt, line: int, column: int, is_in_loop: bool) -> Iterator[Statement]:
     for block in _blocks(node):
         if block[0].lineno <= line <= (block[-1].end_lineno or 0):
             yield from _heads(node, ())
             yield from (_statement(item, ()) for item in getattr(node, "items", ()))
             is_loop = isinstance(node, (ast.For, ast.AsyncFor, ast.While))
-            yield from _before(block, line, is_in_loop or is_loop)
+            yield from _before(block, line, column, is_in_loop or is_loop)
         elif is_in_loop or (block[0].lineno < line and not isinstance(node, (ast.If, ast.Match))):
             yield from _whole(block, (None,))
 

@@ -22,6 +22,7 @@ import {
   type StoredRun,
   writeFrames,
 } from "@acme/runs";
+import { isCredential } from "@acme/runtime/exemptions";
 import {
   codeChanges,
   codeHash,
@@ -126,10 +127,14 @@ const framesToCode = (frames: Frames): Code => ({
   frames,
 });
 
-/** Serializes a command. Its declared files are stored but not hashed, since they do not affect results. */
+/** Serializes a command. Its declared files and credentials do not affect results, and are not hashed. */
 async function commandCode(command: CommandSpec): Promise<Code> {
   const { files: _, ...specWithoutFiles } = command;
-  const hashedSpec = { ...specWithoutFiles, script: command.script?.identity };
+  const env = command.env.map(([name, value]) => {
+    const isLiteral = value.every((part) => typeof part === "string");
+    return [name, isLiteral && isCredential(name, value.join("")) ? [] : value];
+  });
+  const hashedSpec = { ...specWithoutFiles, env, script: command.script?.identity };
   const { frames } = await encodeValue({ command });
   return { hash: createHash("sha256").update(JSON.stringify(hashedSpec)).digest("hex"), frames };
 }

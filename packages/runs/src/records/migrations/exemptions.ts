@@ -2,6 +2,7 @@
 // of a function that returns a value. `adoptUnrecorded` completes the records of such revisions with the state that
 // this release first finds. Upgrading acme therefore neither stops a run nor recomputes any result.
 
+import { hash } from "node:crypto";
 import {
   hiddenSettings,
   isFigure,
@@ -63,6 +64,7 @@ function missingSettings({ settings }: RevisionRecord, evidence: Evidence): Valu
   return evidence.settings.filter((entry) => wasExcused(entry) && !known.has(keyOf(entry)));
 }
 
+/** What is stored of a variable has changed for those that are, or may be, credentials. */
 function statesOfFormerCredentials(
   { revision, settings }: RevisionRecord,
   { observations, today }: Evidence,
@@ -70,7 +72,8 @@ function statesOfFormerCredentials(
   const entries = [...settings, ...(observations.common.get(revision) ?? [])];
   return entries.flatMap(([kind, name, state]): Dependency[] => {
     const now = kind === "variable" && state !== "" ? today.value(kind, name) : "";
-    const isOtherForm = now !== state && [now, state].includes(credentialState);
+    const wasPublic = state === hash("sha256", process.env[name] ?? "").slice(0, 16);
+    const isOtherForm = now !== state && (wasPublic || [now, state].includes(credentialState));
     return now && isOtherForm ? [["variable", name, now]] : [];
   });
 }
