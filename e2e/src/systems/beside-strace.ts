@@ -18,7 +18,7 @@ interface UsedFiles {
   readonly writes: readonly string[];
 }
 
-type Entry = readonly [string, string];
+type Entry = readonly [kind: string, path: string, state?: { readonly bytes?: number }];
 
 const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 const isUsers = (path: string): boolean => /^(?:project|storage)\//.test(path);
@@ -90,7 +90,12 @@ export class TracedProject {
     for (const { i, state, used = [], shared = [], outputs = [] } of lines) {
       if (i < 0 || state !== "succeeded") continue;
       const entries: Entry[] = [...used, ...shared.flatMap((key: string) => lists.get(key) ?? [])];
-      const found = entries.filter(([kind]) => /^(?:file|named|code|updated)$/.test(kind));
+      // A tool's missing settings are recorded as a file without a size.
+      const found = entries.filter(
+        ([kind, path, state]) =>
+          /^(?:file|named|code|updated)$/.test(kind) &&
+          (state?.bytes !== -1 || !path.includes("/home/.")),
+      );
       calls[i] = {
         reads: await this.#withoutLinks(found.map(([, path]) => path)),
         writes: await this.#withoutLinks(outputs.map(([path]: Entry) => path)),
