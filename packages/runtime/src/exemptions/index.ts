@@ -9,8 +9,7 @@ export {
   isToolState,
 } from "./file-names.js";
 export * as knownFolders from "./folders.js";
-export { observedPrograms } from "./programs.js";
-export { argumentParsers, compilers } from "./readers.js";
+export { argumentParsers, compilers, observedPrograms } from "./readers.js";
 export { isLoggerMember, isLogSetting } from "./set-up.js";
 export {
   gridEngineJob,
