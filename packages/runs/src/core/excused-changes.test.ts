@@ -89,3 +89,13 @@ test("a variable also leads to a folder that a call has only listed", () => {
   const files = "old/a, new/b, pointer DIR=/study/old";
   expect(verdictAfter(files, "listing old", "pointer DIR=/study/new", settings)).toBe(leads);
 });
+
+test.each([
+  ["/study/empty", false],
+  ["/study/new", true],
+])("a variable that is newly %s needs a new revision: %s", (value, isRevised) => {
+  const run = runWithoutNames(["a"], "old/a, new/a, empty/b");
+  run.run(() => ({ state: "failed", used: run.seen("file old/a") })).edit(`pointer DIR=${value}`);
+  run.settings = "pointer DIR";
+  expect(run.plan().isRevised).toBe(isRevised);
+});

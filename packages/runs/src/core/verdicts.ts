@@ -26,6 +26,7 @@ import {
   keyOf,
   type RevisionRecord,
   type Today,
+  type ValueDependency,
 } from "./dependency.js";
 import { type Difference, difference, isSameFile } from "./difference.js";
 import { absentFile, type FileStamp, isAbsent, unknownFile } from "./file-versions.js";
@@ -33,6 +34,7 @@ import { GrownLists } from "./grown-lists.js";
 import type { Attempt } from "./observations.js";
 import type { ObservationGap } from "./observed-lines.js";
 import type { Evidence } from "./plan-types.js";
+import { leadsElsewhere } from "./pointers.js";
 import type { RunOutputs } from "./run-outputs.js";
 import { shadowFinder } from "./search-paths.js";
 import { nearbyEntries } from "./snapshots.js";
@@ -154,7 +156,20 @@ export class Verdicts {
   /** Whether something that counts for all calls of a revision has changed, accepted or not. */
   hasOtherSettings(revision: number): boolean {
     const entries = [...this.#commonEntries(revision), ...this.#newSettings(revision)];
-    return entries.some((entry) => difference(entry, { revision }, this.#surroundings));
+    return entries.some(
+      (entry) =>
+        difference(entry, { revision }, this.#surroundings) &&
+        (entry[0] !== "pointer" || this.#leadsElsewhere(entry, revision)),
+    );
+  }
+
+  /** Logins differ in variables that hold paths, and a new revision would end a call's series of starts. */
+  #leadsElsewhere(pointer: ValueDependency, revision: number): boolean {
+    const all = [...this.#evidence.observations.attempts.values()].flat();
+    const attempts = all.filter((one) => one.revision === revision);
+    const places = () => [...new Set(new CallUses(attempts, this.#evidence).places())];
+    const isFullyObserved = !this.#evidence.observations.hasGaps(revision);
+    return leadsElsewhere(pointer, { isFullyObserved, groups: [], places }, this.#runFacts);
   }
 
   /** The changes since an attempt, which its outputs therefore lack. */
