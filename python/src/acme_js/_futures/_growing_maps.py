@@ -32,6 +32,7 @@ from acme_js._options import for_node, initializer_of, new_seed
 from acme_js._pickling._archive_stores import MemoryArchive
 from acme_js._pickling._objects import PickledMap
 from acme_js._serve._channel import Channel
+from acme_js._sharing import Sharing
 
 #: The most maps that stay open.
 MAPS_MAX = 100
@@ -80,6 +81,9 @@ class GrowingMaps:
         self._ids = itertools.count()
         self._warnings: set[str] = set()
         self._ending = contextlib.ExitStack()
+        #: To be active whenever something is pickled for these maps.
+        self.sharing = Sharing(is_stored=bool(folder))
+        self._ending.callback(self.sharing.close)
         self._channel: Channel | None = None
         #: Whether the workers are those of a cluster that other machines may have joined.
         self._has_remote_cluster = False
@@ -92,7 +96,7 @@ class GrowingMaps:
 
     def submit(self, function: Callable[..., Any], name: str, calls: Calls) -> list[Future[Any]]:
         """Raises if the calls cannot be pickled, or might give other values than a loop."""
-        with _freeing_cycles():
+        with _freeing_cycles(), self.sharing.active():
             return self._submit(function, name, calls)
 
     def _submit(self, function: Callable[..., Any], name: str, calls: Calls) -> list[Future[Any]]:
