@@ -141,6 +141,10 @@ it("offers an Executor", { timeout: 900_000 }, (context) =>
   expectFrontTests(pythonFor(context), isSoak ? "test_executor" : "test_executor.Quick"),
 );
 
+it("keeps the types of exceptions", { timeout: 300_000 }, (context) =>
+  expectFrontTests(pythonFor(context), isSoak ? "test_exceptions" : "test_exceptions.Pickles"),
+);
+
 it("works as a joblib backend", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_joblib", "test_joblib_inputs"),
 );

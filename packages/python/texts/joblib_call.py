@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from _acme.kernel import exceptions
 from _acme.kernel.scored_failures import ScoredFailures, memory_limit
 
 #: The columns that are not arguments. No parameter can have such a name.
@@ -58,7 +57,7 @@ class JoblibCall:
             function = kind(function)
             vars(function).update(state)
         nested = joblib.parallel_config(backend=backend, n_jobs=n_jobs)
-        with exceptions.sending(), nested, ScoredFailures() as seen:
+        with nested, ScoredFailures() as seen:
             value = function(*args, **given)
         if not seen.has_lacked_memory:
             return value

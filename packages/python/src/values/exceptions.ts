@@ -39,7 +39,7 @@ export interface ExceptionDetails {
   readonly printed?: string | undefined;
   /** How many arguments the failed call passed by position, if that is known. */
   readonly positionalCount?: number | null | undefined;
-  /** The exception's pickle in base64. Only the calls of the joblib backend have it. */
+  /** The exception's pickle, or the path of a large one, in base64. Only for Python's pools and joblib. */
   readonly pickle?: string | null | undefined;
   /** The failed call's printed output, if the call belongs to a map. */
   readonly output?: CallOutput | undefined;

@@ -194,7 +194,7 @@ class Archive:
                 for step in steps:
                     set_up.repeat(*step)
                 if initializer is not None:
-                    initializer(*args)
+                    _initialize(initializer, args)
         self.variables = dict(vars(self._main))
         lasting = [*self.variables.values(), *self._process.memo.copy().values()]
         self._lasting = {id(one): one for one in lasting}
@@ -267,6 +267,17 @@ class Archive:
 
         dtype, _, digits = text.partition(" ")
         return numpy.frombuffer(bytes.fromhex(digits), dtype)[0]
+
+
+def _initialize(initializer: Any, args: Sequence[Any]) -> None:
+    try:
+        initializer(*args)
+    except (Exception, SystemExit) as error:
+        name = getattr(initializer, "__name__", type(initializer).__name__)
+        problem = f"{type(error).__name__}: {error}"
+        # The frames tell whether the error is due to the reuse of this process.
+        wrapped = RuntimeError(f"the initializer {name} raised {problem}")
+        raise wrapped.with_traceback(error.__traceback__) from error.__cause__ or error.__context__
 
 
 def _members(shared: dict[str, Any]) -> Iterator[Any]:

@@ -17,6 +17,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from _acme import source
+from _acme.joblib_call import JoblibCall
 from _acme.kernel import archive, exceptions, missing_names, settings
 from _acme.kernel.call_settings import CallSettings
 from _acme.kernel.other_versions import OtherVersions
@@ -108,8 +109,9 @@ class Function:
             args = [keywords.pop(name) for name in (self._carried or self._spec)["positional"]]
             value = function.call(*args, **keywords)
         except BaseException as error:
-            if self._carried:
-                exceptions.attach_pickle(error)
+            if self._carried or type(function._found) is JoblibCall:
+                folder = self._spec.get("resultsFolder", self._spec["folder"])
+                exceptions.attach_pickle(error, folder)
             raise
         self._versions.check()
         self.settings.add_result(value)

@@ -26,7 +26,7 @@ def described(error: BaseException, notebook: Any, depth: int = 0) -> dict[str, 
     printed = tracebacks.printed(error, OWN_FILES) if depth == 0 else ""
     message, notes = type(error).__name__, []
     with contextlib.suppress(Exception):
-        message = str(error)
+        message = tracebacks.shortened(str(error))
         notes = [str(note) for note in getattr(error, "__notes__", ())]
     if isinstance(error, ModuleNotFoundError) and sys.executable not in message:
         plain, message = message, str(source._missing(error))
@@ -55,4 +55,6 @@ def described(error: BaseException, notebook: Any, depth: int = 0) -> dict[str, 
 def _plain_arguments(error: BaseException) -> Iterator[Any]:
     for argument in error.args:
         is_plain = isinstance(argument, (str, int, type(None)))
+        if isinstance(argument, str):
+            argument = tracebacks.shortened(argument)
         yield argument if is_plain else f"<{type(argument).__name__}>"

@@ -25,7 +25,7 @@ def printed(error: BaseException, own_files: tuple[str, ...]) -> str:
     if sys.version_info < (3, 11) and isinstance(notes, list):
         # Libraries add notes on every version, but Python prints them only since 3.11.
         text += "".join(f"{note}\n" for note in notes if str(note) not in text)
-    return _shortened(text.rstrip("\n"))
+    return shortened(text.rstrip("\n"))
 
 
 def _remove_frames(whole: traceback.TracebackException, own_files: tuple[str, ...]) -> None:
@@ -37,7 +37,7 @@ def _remove_frames(whole: traceback.TracebackException, own_files: tuple[str, ..
         waiting += [other for other in linked if other is not None]
 
 
-def _shortened(text: str) -> str:
+def shortened(text: str) -> str:
     if len(text) <= PRINTED_CHARS:
         return text
     half = PRINTED_CHARS // 2

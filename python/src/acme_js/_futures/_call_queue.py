@@ -18,7 +18,8 @@ from typing import Any, NamedTuple
 
 from acme_js._errors import AcmeError
 from acme_js._futures._batch import PickledCall
-from acme_js._results._values import Values, exception_in
+from acme_js._results._exceptions import exception_in
+from acme_js._results._values import Values
 from acme_js._serve._connection import Event
 
 #: Short calls are sent ahead for this long per worker, and at most this many in all.
@@ -163,7 +164,9 @@ class CallQueue:
                 return
             if event["event"] == "failed":
                 error = exception_in(event.get("exception"))
-                call.future.set_exception(error or AcmeError(event["message"], event["code"]))
+                if error is None:
+                    error = AcmeError(event["message"], event["code"])
+                call.future.set_exception(error)
             elif event["event"] != "value":
                 self.untold.pop(call.map, None)
                 call.future.set_exception(self.errors.get(call.map) or self.lost)

@@ -31,6 +31,7 @@ from acme_js._futures._call_queue import Call, CallQueue
 from acme_js._options import for_node, initializer_of, new_seed
 from acme_js._pickling._archive_stores import MemoryArchive
 from acme_js._pickling._objects import PickledMap
+from acme_js._results._exceptions import remove_unread
 from acme_js._serve._channel import Channel
 from acme_js._sharing import Sharing
 
@@ -205,6 +206,7 @@ class GrowingMaps:
             name += f"_{self._run_counts[name]}" * (self._run_counts[name] > 1)
             batch.pickled.adopt(self._stored(name), self._folder, {})
             place = self._place(name, outputDir=self._folder)
+            self._ending.callback(remove_unread, place["objects"])
             options = {**options, "outputDir": place["folder"]}
             files = archive.write(place["objects"], options.get("fsync", True))
             where = {"folder": place["objects"], "files": files}

@@ -7,7 +7,7 @@ import re
 
 from acme_js._errors import AcmeError, MapError
 from acme_js._joblib._calls import unseeded_objects
-from acme_js._results._values import exception_in
+from acme_js._results._exceptions import exception_in
 
 
 def for_joblib(error: AcmeError, timeout: float | None) -> BaseException:

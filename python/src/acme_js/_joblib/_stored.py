@@ -22,6 +22,7 @@ from acme_js._joblib._inputs import YieldedCalls
 from acme_js._joblib._parallel import ParallelCalls
 from acme_js._joblib._search import describe_search, record_search
 from acme_js._map import ParallelMap
+from acme_js._results._exceptions import remove_unread
 from acme_js._run import VALUES_AT_ONCE, Run
 from acme_js._serve import _pool
 from acme_js._serve._connection import Connection
@@ -48,6 +49,7 @@ class StoredCalls(ParallelCalls):
         #: The callbacks that have not been called yet, by the position of their call.
         self._callbacks: dict[int, Callback] = {}
         self._stream: _Stream | None = None
+        self._map: _BlockMap | None = None
 
     def add(self, items: Sequence[Item], callback: Callback) -> None:
         if len(self._callbacks) >= CALLS_MAX:
@@ -66,7 +68,7 @@ class StoredCalls(ParallelCalls):
             return
         try:
             with self._inputs.finished() as items:
-                pmap = self._map_of(items)
+                pmap = self._map = self._map_of(items)
                 if not self._parallel.return_generator:
                     pmap.compute()
                 else:
@@ -92,7 +94,9 @@ class StoredCalls(ParallelCalls):
             self._stream.stop()
         self._inputs.close()
         self._restore_timeout()
-        self._stream, self._callbacks = None, {}
+        if self._map is not None:
+            remove_unread(self._map.objects_folder)
+        self._stream, self._map, self._callbacks = None, None, {}
 
     def _raised(self, error: AcmeError) -> BaseException:
         self._folder.note_error(error)
@@ -141,6 +145,10 @@ class _BlockMap(ParallelMap):
             self.extras["resume"] = {"update": True, "isRepeat": True}
         pickled.elsewhere = folder.arrays
         self._prepared = pickled
+
+    @property
+    def objects_folder(self) -> str:
+        return str(self._prepared.request["pickled"]["folder"])
 
     def all_results(self) -> list[Any]:
         values: list[Any] = []

@@ -1,8 +1,7 @@
 """Rebuilds a call's result from the data that ``acme serve`` has read.
 
-``Values.of`` decodes a result, and ``exception_in`` a failed call's exception. A result comes as a
-pickle. Or it comes as datasets with a "recipe", a pickle that restores the original Python types
-from them. ``docs/reference/serve.md`` describes both.
+``Values.of`` decodes a result. It comes as a pickle, or as datasets with a "recipe": a pickle that
+restores the original Python types from them. ``docs/reference/serve.md`` describes both.
 """
 
 from __future__ import annotations
@@ -94,20 +93,6 @@ class _ReferenceFinder(pickle.Unpickler):
 
 
 _reference = functools.lru_cache(json.loads)
-
-
-class _RemoteTraceback(Exception):
-    """Shows where on the worker an exception was raised."""
-
-
-def exception_in(encoded: str | None) -> BaseException | None:
-    """Returns a call's own exception. A crash leaves none, and some cannot be unpickled."""
-    with contextlib.suppress(Exception):
-        error: BaseException
-        error, text = Values().of({"parts": [binascii.a2b_base64(encoded or "")]})
-        BaseException.__setattr__(error, "__cause__", _RemoteTraceback(f"\n{text.rstrip()}"))
-        return error
-    return None
 
 
 class _Unpickler(pickle.Unpickler):
