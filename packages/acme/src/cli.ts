@@ -135,11 +135,11 @@ const actions: Actions = {
     else print(`There are no runs. ${commandText("acme")} map starts one.\n`);
   },
 
-  async serve({ fd }) {
+  async serve({ fd, lines }) {
     await ignoreSighupUnderNohup();
     const { serve } = await import("./serve/serve.js");
     const { signal } = abortOnSignals();
-    await serve({ fd, version, signal });
+    await serve({ fd, lines, version, signal });
     // Exiting is the only way to cancel a wait for a run or for the first workers.
     process.exit();
   },

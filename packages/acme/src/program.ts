@@ -15,7 +15,7 @@ const clusterArgHelp =
 /** What each command does. */
 export interface Actions extends MapActions, SbatchActions, CallActions, SparkActions {
   runs(options: { json?: boolean; all?: boolean }): Promise<void>;
-  serve(options: { fd?: number }): Promise<void>;
+  serve(options: { fd?: number; lines?: number }): Promise<void>;
   env(name: string): Promise<void>;
   list(options: { json?: boolean }): Promise<void>;
   status(name: string | undefined, options: { json?: boolean }): Promise<void>;
@@ -78,6 +78,7 @@ export function createProgram(actions: Actions, version: string): Command {
     .command("serve")
     .description("answer requests in JSON lines on stdin; the Python package uses this")
     .option("--fd <number>", "write the answers to this pipe instead of stdout", Number)
+    .option("--lines <number>", "relay the lines of Python processes to this socket", Number)
     .action((options) => actions.serve(options));
   addJobs(acme, actions);
   addSparkCommands(acme, actions);

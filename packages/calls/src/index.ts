@@ -88,6 +88,7 @@ export { findProgram, softwareVersion } from "./observe/software.js";
 export { UserFiles } from "./observe/user-files.js";
 export { isUsersVariable, variableState } from "./observe/variables.js";
 export { callAttachedPython } from "./python/attached-python.js";
+export { provideLineHub } from "./python/line-hubs.js";
 export type { PythonResult } from "./python/python-result.js";
 export { anyCode, callEnvironment, type PythonSpec } from "./python/python-spec.js";
 export { callPython, startPython } from "./python/run-python.js";

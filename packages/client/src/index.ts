@@ -288,6 +288,7 @@ export type {
 } from "./provide-options.js";
 export { callsPerGpu } from "./provide-options.js";
 export { kwargs, type PythonFunction, python } from "./python/python-function.js";
+export { ServedLines } from "./python/served-lines.js";
 export { calledFromShell } from "./python/shell-inputs.js";
 export { ReportError } from "./report.js";
 export type { ScatterOptions } from "./scatter.js";

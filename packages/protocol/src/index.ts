@@ -51,6 +51,13 @@ export {
   type WireLimits,
   wireLimits,
 } from "./limits.js";
+export type { LineRequest } from "./line-frames.js";
+export {
+  encodeLineFrames,
+  type LineFrame,
+  LineFrameReader,
+  lineKinds,
+} from "./line-frames.js";
 export {
   callsOfKey,
   internalKey,

@@ -4,6 +4,8 @@
 //
 // The "kernel" is the user's Python process. A "growing map" is one to which calls are submitted while it runs.
 
+import type { LineRequest } from "./line-frames.js";
+
 /** A function that Python has pickled, together with the arguments of its calls. */
 export interface PickledFunction {
   /** The format version of the archive and fingerprints. Absent in data from version 0.3.0. */
@@ -66,6 +68,8 @@ export interface PickledFunction {
   readonly waived?: readonly string[] | undefined;
   /** The global generators that the kernel has seeded, as `global_streams.py` reads them. */
   readonly seeds?: Readonly<Record<string, readonly [root: string, isStated: boolean]>> | undefined;
+  /** Present if each process has a line to the kernel. */
+  readonly line?: LineRequest | undefined;
   /** The kernel's warning filters, as `warned.py` writes them. They decide which warnings calls show. */
   readonly warningFilters?: readonly (readonly (string | number)[])[] | undefined;
 }
@@ -317,7 +321,5 @@ export type ServeEvent =
       readonly code: string;
       readonly message: string | undefined;
     }
-  /** What a submitted call has printed, if it has no log. */
-  | { readonly event: "output"; readonly text: string }
   /** How many submitted calls can run at once. */
   | { readonly event: "slots"; readonly count: number };

@@ -29,7 +29,7 @@ export {
   type PythonGraphFailure,
 } from "./graphs/materialized-graph.js";
 export { type QuickGraph, quickMaterialize } from "./graphs/quick-materialize.js";
-export { pickleLimits } from "./limits.js";
+export { pickleLimits, pythonLimits } from "./limits.js";
 export {
   type PickleNode,
   PyBuffer,
@@ -57,6 +57,7 @@ export {
 } from "./processes/function-process.js";
 export type { HeldArrays } from "./processes/held-arrays.js";
 export { PythonHelper } from "./processes/materializing-process.js";
+export type { LineHub, LineSender } from "./processes/process-line.js";
 export {
   type PythonCallRules,
   type PythonImport,

@@ -17,6 +17,16 @@ export const pythonLimits = Object.freeze({
   restMs: 8,
   restCalls: 128,
   restBytes: 64 * KiB,
+  /** After this many messages of a line within `lineRestMs`, further ones collect for that long. */
+  lineRushMessages: 8,
+  lineRestMs: 1,
+  /** Processes are held up while this much of their lines waits for the program. */
+  lineQueueBytes: 4 * MiB,
+  /** Output without a line break is held back for this long, and up to this size. */
+  unfinishedLineMs: 50,
+  unfinishedLineBytes: 16 * MiB,
+  /** The largest write that a pipe never splits. */
+  atomicPipeBytes: 4 * KiB,
   /** Python gets the layouts of this many following calls with that of a result. */
   layoutsAhead: 64,
   /** Smaller pieces of a request are joined, since each write has a cost of its own. */

@@ -1,7 +1,13 @@
 # The requests on standard input and the answers on what was standard output, each one a length and
-# joined pieces of bytes. Must not know what they mean, nor who asks.
+# joined pieces of bytes. Must not know what they mean, nor who asks. The highest byte of the length
+# is 0, except in the frames of a line (serving/line.py), where it is their kind.
+import _thread
+import io
 import os
 import struct
+
+KIND_SHIFT = 56
+HEAD = struct.Struct("<Q")
 
 
 class Wire:
@@ -9,18 +15,31 @@ class Wire:
         # What functions print, or a module while it is imported, must not get between the answers.
         self.answers = os.fdopen(os.dup(1), "wb")
         os.dup2(2, 1)
-        self.requests = os.fdopen(os.dup(0), "rb")
+        # Nothing is read ahead, so that a poll tells whether a message waits.
+        self.requests = io.BufferedReader(io.FileIO(os.dup(0)), 1)
         os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+        self._lock = _thread.RLock()
+        self._is_writing = False
+        self._unsent = []
+        self._pid = os.getpid()
 
-    def receive(self):
-        """The pieces of the next request; None: there are no more."""
+    def read(self):
+        """The kind and the bytes of the next message; None: there are no more."""
         head = self.requests.read(8)
         if len(head) < 8:
             return None
-        (size,) = struct.unpack("<Q", head)
+        kind, size = divmod(HEAD.unpack(head)[0], 1 << KIND_SHIFT)
         body = self.requests.read(size)
-        if len(body) < size:
+        return (kind, body) if len(body) == size else None
+
+    def receive(self):
+        """The pieces of the next request; None: there are no more. Drops the frames of a line."""
+        message = self.read()
+        while message and message[0]:
+            message = self.read()
+        if message is None:
             return None
+        body = message[1]
         (count,) = struct.unpack_from("<I", body)
         at = 4 + 8 * count
         pieces = []
@@ -31,14 +50,28 @@ class Wire:
 
     def answer(self, *pieces):
         sizes = [len(piece) if type(piece) is bytes else memoryview(piece).nbytes for piece in pieces]
-        count = len(sizes)
-        self.answers.write(struct.pack(f"<QI{count}Q", 4 + 8 * count + sum(sizes), count, *sizes))
-        self.answers.writelines(pieces)
-        self.answers.flush()
+        self.send(0, (struct.pack(f"<I{len(sizes)}Q", len(sizes), *sizes), *pieces))
 
     def write(self, *parts):
         """An answer whose pieces are joined already."""
-        self.answers.write(struct.pack("<Q", sum(memoryview(part).nbytes for part in parts)))
+        self.send(0, parts)
+
+    def send(self, kind, parts):
+        """Writes one message, from any thread. That of a forked child is dropped."""
+        if os.getpid() != self._pid:
+            return
+        size = 0
         for part in parts:
-            self.answers.write(part)
-        self.answers.flush()
+            size += len(part) if type(part) is bytes else memoryview(part).nbytes
+        with self._lock:
+            self._unsent.append((HEAD.pack(kind << KIND_SHIFT | size), *parts))
+            # A signal handler or a finalizer may log in the middle of a write.
+            if self._is_writing:
+                return
+            self._is_writing = True
+            try:
+                while self._unsent:
+                    self.answers.writelines(self._unsent.pop(0))
+                    self.answers.flush()
+            finally:
+                self._is_writing = False

@@ -47,6 +47,6 @@ export function processExists(pid: number): boolean {
 }
 
 /** Signals a process group. Returns false if it is empty, or has only zombies on macOS (which reports EPERM). */
-export function signalGroup(pid: number | undefined, signal: NodeJS.Signals | 0): boolean {
+export function signalGroup(pid: number | undefined, signal: NodeJS.Signals | number): boolean {
   return orElse(() => pid !== undefined && process.kill(-pid, signal), false);
 }

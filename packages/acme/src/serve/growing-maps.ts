@@ -39,8 +39,7 @@ export class GrowingMaps {
   async grow(request: Request<"grow">, signal: AbortSignal): Promise<void> {
     const client = await connectIfNamed(request.options, signal);
     const options = { ...mapOptionsOf(request), client, signal };
-    const onOutput = (text: string) => void this.#answers.send({ event: "output", text });
-    const parts = { cluster: this.#cluster, onOutput, onOutcome: this.#send.bind(this) };
+    const parts = { cluster: this.#cluster, onOutcome: this.#send.bind(this) };
     const map = ParallelMap.growFromPython(request.map, options, parts);
     const ended = map.ended
       .finally(() => client?.close())

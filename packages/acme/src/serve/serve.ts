@@ -10,12 +10,18 @@ import {
   keepWorkersWarm,
   makeObjectsFolder,
   type ObjectsFolder,
+  ServedLines,
   storedFunctionIn,
   undoMoves,
   variablesOfCalls,
   versionOfMap,
 } from "@acme/client";
-import { ArgumentError, type PlaceRequest, type ServeRequest } from "@acme/protocol";
+import {
+  ArgumentError,
+  type PickledMap,
+  type PlaceRequest,
+  type ServeRequest,
+} from "@acme/protocol";
 import { setProgramArguments, setTypedFolder } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
 import { commandLimits } from "../limits.js";
@@ -31,16 +37,19 @@ const protocolVersion = 2;
 interface ServeOptions {
   /** The file descriptor for answers; stdout if undefined. */
   readonly fd: number | undefined;
+  /** The file descriptor of the socket for lines. */
+  readonly lines?: number | undefined;
   readonly version: string;
   /** Stops the server, just as closing stdin does. */
   readonly signal: AbortSignal;
 }
 
 /** Runs the server. Resolves after it has cancelled its maps and stopped its workers and jobs. */
-export async function serve({ fd, version, signal }: ServeOptions): Promise<void> {
+export async function serve(options: ServeOptions): Promise<void> {
+  const { fd, version, signal } = options;
   const answers = new AnswerWriter(fd);
   const endWarmWorkers = keepWorkersWarm();
-  const session = new Session(answers);
+  const session = new Session(answers, options.lines);
   const lines = createInterface({ input: process.stdin, signal });
   // Poll the parent too, because processes that it forked keep stdin open after it dies.
   const parentPid = process.ppid;
@@ -86,10 +95,12 @@ class Session {
   readonly growingMaps: GrowingMaps;
   readonly #answers: AnswerWriter;
   readonly #runs: RunReader;
+  readonly #lines: ServedLines | undefined;
   /** The folder in which Python stores the objects of the next map. */
   #objectsFolder: ObjectsFolder | undefined;
 
-  constructor(answers: AnswerWriter) {
+  constructor(answers: AnswerWriter, linesFd: number | undefined) {
+    this.#lines = linesFd === undefined ? undefined : new ServedLines(linesFd);
     this.#answers = answers;
     this.#runs = new RunReader(answers);
     this.growingMaps = new GrowingMaps(answers);
@@ -113,7 +124,7 @@ class Session {
       case "place":
         return this.#place(request);
       case "grow":
-        return this.growingMaps.grow(request, signal);
+        return this.growingMaps.grow(this.#addressed(request), signal);
       case "endMaps":
         return this.growingMaps.end();
       case "arrange":
@@ -130,7 +141,7 @@ class Session {
       case "detach":
       case "plan":
         // Large results in memory are files in the folder, which Python may not have read yet.
-        return startMap(request, this.#answers, signal).finally(
+        return startMap(this.#addressed(request), this.#answers, signal).finally(
           () => request.options.output === "memory" || this.release(),
         );
       case "resume":
@@ -157,6 +168,10 @@ class Session {
       default:
         throw new ArgumentError("the line is not a valid request: see docs/reference/serve.md");
     }
+  }
+
+  #addressed<Request extends { readonly map: PickledMap }>(request: Request): Request {
+    return { ...request, map: this.#lines?.addressed(request.map) ?? request.map };
   }
 
   /** Creates the folder in which Python stores a map's pickled function and arguments. */

@@ -28,6 +28,7 @@ export class KeptProcess {
   readonly #collectFiles: () => ObservedFiles;
   #spec!: PythonSpec;
   #checkedRound = -1;
+  #isOutdated = false;
   #unloading: Promise<string | undefined> | undefined;
 
   /** @param collectFiles - returns the files of the last request */
@@ -54,9 +55,10 @@ export class KeptProcess {
    * map, so this is checked once for each round of submitted calls.
    */
   isOutdatedIn(round: number): boolean {
-    if (round <= this.#checkedRound) return false;
+    if (round <= this.#checkedRound) return this.#isOutdated;
     this.#checkedRound = round;
-    return this.reads.hasChangedData();
+    this.#isOutdated ||= this.reads.hasChangedData();
+    return this.#isOutdated;
   }
 
   get isUnloaded(): boolean {

@@ -106,6 +106,7 @@ export class ProcessCalls {
     context.pythonMs = this.#python.durationMs;
     context.warned = this.#python.warned;
     this.reportFiles(context, false, inputs);
+    this.mustRetire ||= this.#python.isRetiring;
     if (this.mustRetire || this.#python.hasEnded || !this.#hasGrownTooLarge()) return;
     this.mustRetire = true;
     context.warn?.(

@@ -13,6 +13,7 @@ import { pythonProcessLimits } from "../limits.js";
 import { ObservedStart } from "../observe/observed-start.js";
 import type { ProgramContext, RunningBatch } from "../task-context.js";
 import { KeptProcess, usesGpu } from "./kept-process.js";
+import { hubFor } from "./line-hubs.js";
 import { ProcessCalls } from "./process-calls.js";
 import { anyCode, type PythonSpec, packagesOf } from "./python-spec.js";
 
@@ -284,6 +285,13 @@ export class SlotProcess {
         this.#calls.collectFiles(false),
       );
     this.#calls.kept?.beginMap(this.#spec);
+    const line = "pickled" in served ? served.pickled?.line : undefined;
+    if (line !== undefined)
+      this.#python.openLine({
+        hub: hubFor(line),
+        hasOutput: line.output,
+        isOutdatedIn: (round) => this.#calls.kept?.isOutdatedIn(round) === true,
+      });
     try {
       await this.#python.load(served, reuse === anyCode ? reuse : this.#calls.kept && "same code");
     } catch (error) {
@@ -394,6 +402,7 @@ export class SlotProcess {
     this.#ended ??= (async () => {
       this.#python.close();
       await stop();
+      await this.#python.endLine();
       this.#guard.release();
       this.#observation.close();
       this.#releaseExecutor?.();

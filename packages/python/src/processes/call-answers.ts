@@ -14,6 +14,7 @@ interface AnswerDetails {
   /** If set, the pickle is JSON that describes an exception. */
   readonly failed?: true;
   readonly isDueToReuse?: boolean;
+  readonly isRetiring?: true;
   readonly copiedStates?: Readonly<Record<string, string>>;
   readonly warned?: readonly string[];
   readonly files?: Partial<ProcessFiles> & { readonly writtenBytes?: number };

@@ -22,6 +22,7 @@ import type {
   ServedFunction,
 } from "./call-types.js";
 import { type HeldArrays, HoldingProcess } from "./held-arrays.js";
+import { type LineOptions, ProcessLine } from "./process-line.js";
 import { PythonChild } from "./python-child.js";
 
 interface CallProcessOptions {
@@ -77,6 +78,8 @@ export class CallProcess {
   warned: readonly string[] | undefined;
   /** Whether the last request failed at repeating an import or a set-up of an earlier map. */
   isDueToReuse = false;
+  /** Whether the process has asked to exit after its last call. */
+  isRetiring = false;
   /** The file activity reported in the last answer. Undefined if the last request was not answered. */
   files: ProcessFiles | undefined;
   /** The arrays of the last result that are still in Python, if any. */
@@ -88,6 +91,8 @@ export class CallProcess {
   /** Whether more answers to the last request are expected. */
   hasMoreAnswers = false;
   readonly #output: CallOutput;
+  readonly #log: (bytes: Buffer) => void;
+  #line: ProcessLine | undefined;
   /** The previous call's arguments, which Python still has. */
   #previousArgs: readonly unknown[] = [];
 
@@ -95,7 +100,11 @@ export class CallProcess {
     this.#records = records;
     this.#executable = executable;
     this.#isAttached = isAttached;
-    this.#output = new CallOutput((bytes) => onOutput?.(bytes));
+    this.#log = (bytes) => onOutput?.(bytes);
+    this.#output = new CallOutput((bytes) => {
+      this.#log(bytes);
+      this.#line?.fromStderr(bytes);
+    });
     this.#child = new PythonChild({
       executable,
       env,
@@ -108,6 +117,7 @@ export class CallProcess {
         if (!this.#holder.receive(message)) this.#answers.push(message);
         this.#wake();
       },
+      onLineFrame: (kind, data) => this.#line?.fromProcess(kind, data),
       memoryFor: () => this.#holder.nextMemory(),
       onEnd: (reason) => {
         this.#endReason ??= reason;
@@ -164,7 +174,20 @@ export class CallProcess {
   async unload(): Promise<string | undefined> {
     this.#previousArgs = [];
     this.#holder.dropPlaceholders();
-    return ((await this.#request({ op: "unload" })) as string | null) ?? undefined;
+    const reason = (await this.#request({ op: "unload" })) as string | null;
+    if (reason === null) await this.endLine();
+    return reason ?? undefined;
+  }
+
+  /** Gives the process a line to the program, for the function that it loads next. */
+  openLine(options: LineOptions): void {
+    this.#line = new ProcessLine(this.#child, options, this.#log);
+  }
+
+  /** Ends the line, if there is one. Call this once the process and its children have exited. */
+  async endLine(): Promise<void> {
+    await this.#line?.end();
+    this.#line = undefined;
   }
 
   /**
@@ -188,6 +211,7 @@ export class CallProcess {
       keptFor,
       by_name: keywordsExpression(),
       isAttached: this.#isAttached,
+      hasLine: this.#line !== undefined,
       marker: this.#output.marker,
       records: this.#records,
     };
@@ -313,6 +337,7 @@ export class CallProcess {
     const { details, isLast } = answer;
     this.#progress.takenCount += 1;
     this.isDueToReuse = details.isDueToReuse === true;
+    this.isRetiring = details.isRetiring === true;
     this.usage = { cpuMs: answer.cpuMs, peakBytes: answer.peakBytes, keptBytes: answer.keptBytes };
     this.copiedStates = details.copiedStates;
     this.warned = details.warned;

@@ -23,6 +23,8 @@ interface ChildOptions {
   /** Whether the child shares the terminal. It then gets this process's stdin and stdout as fds 3 and 4. */
   readonly isAttached?: boolean | undefined;
   readonly onAnswer: (answer: Uint8Array) => void;
+  /** Receives the frames of a line, whose kind is the highest byte of their length. */
+  readonly onLineFrame?: ((kind: number, data: Uint8Array) => void) | undefined;
   /** Returns a buffer for the next answer, or undefined to allocate one. */
   readonly memoryFor?: (() => Uint8Array | undefined) | undefined;
   /** Called when the child fails to start, exits or sends malformed data. May be called more than once. */
@@ -47,6 +49,7 @@ function withoutReadAhead(start: () => Child): Child {
 /** A running process. */
 export class PythonChild {
   readonly #child: Child;
+  #pauseCount = 0;
 
   constructor(options: ChildOptions) {
     const { executable, role, env, group, onAnswer, memoryFor, onEnd, onStderr } = options;
@@ -57,7 +60,7 @@ export class PythonChild {
     this.#child = withoutReadAhead(
       () => spawn(executable, args, { ...spawnOptions, stdio: [...stdio], env }) as Child,
     );
-    const reader = new AnswerReader(onAnswer, memoryFor);
+    const reader = new AnswerReader(onAnswer, memoryFor, options.onLineFrame);
     this.#child.stdout.on("data", (bytes: Buffer) => {
       try {
         reader.push(bytes);
@@ -88,11 +91,18 @@ export class PythonChild {
   }
 
   /** Reads nothing for a while, so that what the child writes meanwhile is then read at once. */
-  async restFor(ms: number): Promise<void> {
+  restFor(ms: number): Promise<void> {
+    return this.pauseUntil(sleep(ms));
+  }
+
+  async pauseUntil(end: Promise<void>): Promise<void> {
     const { stdout, stderr } = this.#child;
+    this.#pauseCount += 1;
     stdout.pause();
     stderr?.pause();
-    await sleep(ms);
+    await end;
+    this.#pauseCount -= 1;
+    if (this.#pauseCount > 0) return;
     stderr?.resume();
     stdout.resume();
   }
@@ -117,6 +127,22 @@ export class PythonChild {
     this.#child.stdin.uncork();
   }
 
+  writeToLine(kind: number, data: Uint8Array): void {
+    const head = Buffer.alloc(8);
+    head.writeUIntLE(data.length, 0, 6);
+    head[7] = kind;
+    this.#child.stdin.cork();
+    this.#child.stdin.write(head);
+    this.#child.stdin.write(data);
+    this.#child.stdin.uncork();
+  }
+
+  /** Calls `then` once the child can read all that was written, or never will. */
+  afterWrites(then: () => void): void {
+    if (this.#child.stdin.writableLength === 0) then();
+    else this.#child.stdin.write("", () => then());
+  }
+
   /** Closes the child's stdin, to signal that there are no more requests. */
   end(): void {
     this.#child.stdin.end();
@@ -131,12 +157,19 @@ export class PythonChild {
 export class AnswerReader {
   readonly #onAnswer: (answer: Uint8Array) => void;
   readonly #memoryFor: ChildOptions["memoryFor"];
+  readonly #onLineFrame: ChildOptions["onLineFrame"];
+  #kind = 0;
   readonly #head = Buffer.alloc(8);
   #headBytes = 0;
   #answer: Uint8Array | undefined;
   #filledBytes = 0;
 
-  constructor(onAnswer: (answer: Uint8Array) => void, memoryFor?: ChildOptions["memoryFor"]) {
+  constructor(
+    onAnswer: (answer: Uint8Array) => void,
+    memoryFor?: ChildOptions["memoryFor"],
+    onLineFrame?: ChildOptions["onLineFrame"],
+  ) {
+    this.#onLineFrame = onLineFrame;
     this.#memoryFor = memoryFor;
     this.#onAnswer = onAnswer;
   }
@@ -155,8 +188,10 @@ export class AnswerReader {
     this.#head.set(bytes.subarray(0, copiedBytes), this.#headBytes);
     this.#headBytes += copiedBytes;
     if (this.#headBytes < 8) return copiedBytes;
-    const size = Number(this.#head.readBigUInt64LE());
-    const memory = this.#memoryFor?.();
+    this.#kind = this.#onLineFrame ? (this.#head[7] as number) : 0;
+    if (this.#kind !== 0) this.#head[7] = 0;
+    const size = this.#head.readUInt32LE(0) + this.#head.readUInt32LE(4) * 2 ** 32;
+    const memory = this.#kind === 0 ? this.#memoryFor?.() : undefined;
     if (size > pythonLimits.answerBytes || (memory !== undefined && memory.length !== size)) {
       throw new PythonError("PYTHON_FAILED", `an answer claims to have ${size} bytes`);
     }
@@ -177,7 +212,8 @@ export class AnswerReader {
 
   #finish(answer: Uint8Array): void {
     this.#answer = undefined;
-    this.#onAnswer(answer);
+    if (this.#kind === 0) this.#onAnswer(answer);
+    else this.#onLineFrame?.(this.#kind, answer);
   }
 }
 

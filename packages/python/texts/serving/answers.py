@@ -6,7 +6,6 @@ So the worker has the result of every finished call, even if the next one blocks
 
 from __future__ import annotations
 
-import contextlib
 import json
 import math
 import os
@@ -16,7 +15,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from _acme.serving import debugger
+from _acme.serving import debugger, line
 from _acme.serving.ending import TERMINATED, Ending
 from _acme.serving.failures import OWN_FILES
 from _acme.serving.printing import Printing
@@ -39,7 +38,7 @@ class Answers:
         self._wire, self._calls, self._ending = wire, calls, ending
         self._pickles = held.Pickles()
         self._holder = held.Holder(wire)
-        self._flush = _output_flusher()
+        self._printing = Printing()
         self._pid = os.getpid()
         self._usage = Usage()
         #: The last short pickle, and the sizes of its large buffers. A repeat of it is not sent.
@@ -129,7 +128,10 @@ class Answers:
             details["warned"] = categories
         if calls.reuse:
             calls.reuse.note_imports()
-        self._flush()
+        self._printing.end_call()
+        line.flush()
+        if line.current is not None and line.current.is_retiring:
+            details["isRetiring"] = is_last = True
         if os.getpid() != self._pid:
             # The function forked, and this is the child returning from it.
             os._exit(0)
@@ -152,23 +154,3 @@ class Answers:
         if may_debug and os.getpid() == self._pid:
             debugger.post_mortem(error, OWN_FILES)
         return held.Pickled(body, [], []), lacks_memory or is_due_to_reuse
-
-
-def _output_flusher() -> Callable[[], None]:
-    """Returns a function that flushes Python's and C's buffers into the current call's log."""
-    flushes: list[Callable[[], Any]] = [lambda: sys.stdout.flush(), lambda: sys.stderr.flush()]
-    flushes.append(Printing().end_call)
-    with contextlib.suppress(ImportError, OSError, AttributeError):
-        import ctypes
-
-        fflush = ctypes.CDLL(None).fflush
-        flushes.append(lambda: fflush(None))
-
-    def flush() -> None:
-        for one in flushes:
-            try:  # noqa: SIM105, since a context manager would cost more than the flush
-                one()
-            except Exception:
-                pass
-
-    return flush

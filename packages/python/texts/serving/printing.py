@@ -16,6 +16,8 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
+from _acme.serving import line
+
 #: More than a log keeps, which is ``callLimits.logBytes``.
 UNBUFFERED_BYTES = 2**20
 #: How long the streams buffer, and how much must be printed afterwards before they do so again.
@@ -55,7 +57,7 @@ class Printing:
             return write(data)
         count = write(data)
         self._bytes_left -= count or 0
-        if self._bytes_left < 0:
+        if self._bytes_left < 0 and not (line.current and line.current.has_output):
             self._start_buffering()
         return count
 

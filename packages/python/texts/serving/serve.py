@@ -35,7 +35,7 @@ from _acme.observing.reports import Reports
 from _acme.randomness import generators
 from _acme.randomness.streams import Streams
 from _acme.reusing.spare import Spare
-from _acme.serving import debugger, failures
+from _acme.serving import debugger, failures, line
 from _acme.serving.answers import Answers
 from _acme.serving.ending import Ending
 from _acme.serving.warned import Warned
@@ -50,7 +50,7 @@ def serve(wire: Any) -> None:
     options: dict[str, Any] = {"c_stack": False} if sys.version_info >= (3, 14) else {}
     faulthandler.enable(**options)
     ending = Ending()
-    calls = Calls(wire.answers.fileno())
+    calls = Calls(wire)
     answers = Answers(wire, calls, ending)
     while True:
         users_handler = ending.suspend_users_handler()
@@ -72,8 +72,8 @@ class Calls:
     name of a request, or ``batch`` for the request ``call``.
     """
 
-    def __init__(self, answers: int) -> None:
-        self._answers = answers
+    def __init__(self, wire: Any) -> None:
+        self._wire = wire
         self.reports: Any = None
         self.streams: Any = None
         self.warned: Any = None
@@ -124,6 +124,7 @@ class Calls:
 
         Returns whether output markers reach the worker, since a wrapper script may redirect them.
         """
+        line.begin(self._wire, spec["pickled"]["line"] if spec["hasLine"] else None)
         self.is_attached = spec["isAttached"]
         if self.is_attached:
             debugger.attach()
@@ -150,7 +151,7 @@ class Calls:
             self.reuse.note_load()
         self._form, self._marker = spec["form"], spec["marker"].encode()
         self._folder = os.getcwd()
-        is_separate = not os.path.sameopenfile(self._output, self._answers)
+        is_separate = not os.path.sameopenfile(self._output, self._wire.answers.fileno())
         return is_separate and stat.S_ISSOCK(os.fstat(self._output).st_mode)
 
     def unload(self, _: dict[str, Any]) -> str | None:
@@ -162,6 +163,8 @@ class Calls:
         self._function = self.notebook = self.streams = self.warned = None
         self._pickles = []
         reason: str | None = self.reuse.unload(self.reports.modules)
+        if reason is None:
+            line.end()
         return reason
 
     def reset(self, spec: dict[str, Any]) -> str | None:

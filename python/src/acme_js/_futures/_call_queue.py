@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import binascii
 import collections
-import contextlib
 import sys
 import threading
 from collections.abc import Callable, Iterator
@@ -105,11 +104,6 @@ class CallQueue:
             ended = [(call, event) for event in events for call in self._calls_ended_by(event)]
         # Workers need not wait while results are unpickled and callbacks run.
         self._send()
-        for event in events:
-            if event["event"] == "output":
-                # A closed stream must not end this thread.
-                with contextlib.suppress(OSError, ValueError):
-                    print(event["text"], end="", flush=True)
         values = Values()
         for call, event in ended:
             self._complete(call, event, values)

@@ -156,6 +156,8 @@ class GrowingMaps:
             connection = self._ending.enter_context(connected("compute", self._options))
             display = self._ending.enter_context(self._display)
             connection.begin()
+            connection.lines.attach()
+            self._ending.callback(connection.lines.detach)
             address = str(connection.cluster or self._options.get("client") or "")
             self._has_remote_cluster = bool(address) and "://127.0.0.1:" not in address
             self._channel = Channel(connection, display, self._queue.on_events)
@@ -213,6 +215,8 @@ class GrowingMaps:
         else:
             where = self._hand_over(archive)
         request = batch.request(name, where)
+        if not self._folder:
+            request["pickled"]["line"] = {"output": True}
         return self._connect().ask({"op": "grow", "map": request, "options": options})[0]
 
     def _hand_over(self, archive: MemoryArchive) -> dict[str, Any]:

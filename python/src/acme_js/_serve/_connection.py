@@ -14,6 +14,7 @@ import os
 import re
 import resource
 import selectors
+import socket
 import subprocess
 import sys
 import tempfile
@@ -26,6 +27,7 @@ from typing import IO, Any
 from acme_js._display import Display, with_log_as_text
 from acme_js._errors import AcmeError, MapError
 from acme_js._node import acme_command, inherited_variables
+from acme_js._serve._lines import Lines
 
 PROTOCOL = 2
 POLL_SECONDS = 0.1
@@ -56,21 +58,24 @@ class Connection:
         self._changed_names: set[str] = set()
         read, write = os.pipe()
         self._answers = os.fdopen(read, "rb", buffering=0)
+        ours, theirs = socket.socketpair()
         # Use a file, because a pipe would fill up while it is not read between requests.
         self._messages = tempfile.TemporaryFile()
         try:
-            self._process = subprocess.Popen(
-                [*command, "serve", "--fd", str(write)],
+            self._process = process = subprocess.Popen(
+                [*command, "serve", "--fd", str(write), "--lines", str(theirs.fileno())],
                 stdin=subprocess.PIPE,
                 stdout=self._messages,
                 stderr=self._messages,
-                pass_fds=[write],
+                pass_fds=[write, theirs.fileno()],
                 env=variables,
                 # Jupyter interrupts the whole process group, which must not include the workers.
                 start_new_session=True,
             )
         finally:
             os.close(write)
+            theirs.close()
+        self.lines = Lines(ours, lambda: process.poll() is None)
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
         self._shown_bytes = 0
         #: Log records from before this time are not shown.
@@ -82,7 +87,7 @@ class Connection:
         self._requests = self._answered = 0
         #: Held by the thread using the connection, so that a map's requests are not interleaved.
         self.in_use = threading.Lock()
-        self.close = weakref.finalize(self, _end, self._process, self._answers, self._messages)
+        self.close = weakref.finalize(self, _end, process, self._answers, self._messages, ours)
         #: The scheduler's address, while the process has workers that outlast a map.
         self.cluster: str | None = None
 
@@ -267,11 +272,11 @@ def _plain(value: Any) -> Any:
     return value.tolist() if hasattr(value, "tolist") else list(value)
 
 
-def _end(process: subprocess.Popen[bytes], answers: IO[bytes], messages: IO[bytes]) -> None:
+def _end(process: subprocess.Popen[bytes], *files: IO[bytes] | socket.socket) -> None:
     assert process.stdin is not None
     # Processes that Python has forked may hold the pipe open, so closing it may not be enough.
     process.terminate()
-    for file in (process.stdin, answers, messages):
+    for file in (process.stdin, *files):
         with contextlib.suppress(OSError):
             file.close()
     with contextlib.suppress(subprocess.TimeoutExpired):

@@ -235,8 +235,7 @@ export class CallDispatcher {
       // Check the options here too: with `output: "packed"`, Dask's workers always return a call's printed
       // output.
       const { verbose, progress } = this.#definition.options;
-      if (this.#definition.onOutput) this.#definition.onOutput(text);
-      else if (verbose === true && progress !== false)
+      if (verbose === true && progress !== false)
         this.#printer.printCallLog(task.idOf(index), text);
     };
     const onMissing = (language: string | null) => this.#warnings.ofMissingLanguage(language);

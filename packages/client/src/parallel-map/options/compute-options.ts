@@ -227,8 +227,6 @@ export interface MapDefinition {
   readonly coordinator?: Coordinator | undefined;
   /** The modules of a Python function as they were when the map began. A run folder has its own copies. */
   readonly sources?: readonly Source[] | undefined;
-  /** Gets what each call has printed, once that call has ended. */
-  readonly onOutput?: ((text: string) => void) | undefined;
   /** Called with the path of the container as soon as the container exists. */
   readonly onContainer?: (path: string | undefined) => void;
 }

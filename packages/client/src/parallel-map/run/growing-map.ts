@@ -27,8 +27,6 @@ export type SubmittedOutcome = { readonly id: number } & (
 /** @internal */
 export interface GrowingMapParts {
   readonly cluster: SharedCluster;
-  /** Gets what calls have printed, if they have no log. */
-  readonly onOutput: (text: string) => void;
   readonly onOutcome: (outcome: SubmittedOutcome) => Promise<void>;
 }
 
@@ -54,8 +52,7 @@ export class GrowingMap implements Growth {
     this.#parts = parts;
     const { options } = definition;
     const signal = AbortSignal.any([this.#failure.signal, options.signal ?? []].flat());
-    const onOutput = options.output === "memory" ? parts.onOutput : undefined;
-    const adapted = { ...definition, onOutput, options: { ...options, signal } };
+    const adapted = { ...definition, options: { ...options, signal } };
     const run = new MapRun<unknown, Output>(adapted, this);
     this.ended = this.#reportOutcomes(run).finally(() => parts.cluster.leave(this));
   }
