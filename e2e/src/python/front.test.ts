@@ -141,6 +141,18 @@ it("offers an Executor", { timeout: 900_000 }, (context) =>
   expectFrontTests(pythonFor(context), isSoak ? "test_executor" : "test_executor.Quick"),
 );
 
+it("shares locks, queues and memory with a pool's calls", { timeout: 900_000 }, (context) =>
+  expectFrontTests(
+    pythonFor(context),
+    "test_sharing.Quick",
+    ...(isSoak ? ["test_sharing.Live", "test_sharing.Stored"] : []),
+  ),
+);
+
+itInSoak("shares the memory and locks of libraries", { timeout: 1_800_000 }, () =>
+  expectFrontTests(installShared("loop").python, "test_sharing.Libraries"),
+);
+
 it("keeps the types of exceptions", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), isSoak ? "test_exceptions" : "test_exceptions.Pickles"),
 );

@@ -21,6 +21,7 @@ const packages = ["cloudpickle", "joblib", "numpy", "pandas", "xarray"];
 const shortParts: Readonly<Record<string, readonly string[]>> = {
   test_warm: ["test_warm.Warm"],
   test_reuse: ["test_reuse.Reuse", "test_reuse.SpecialCases"],
+  test_sharing: ["test_sharing.Quick", "test_sharing.Live", "test_sharing.Stored"],
   test_reuse_sequence: [],
   test_executor: ["test_executor.Quick", "test_executor.Stored", "test_executor.Surroundings"],
 };

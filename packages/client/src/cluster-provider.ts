@@ -94,7 +94,7 @@ export async function provideCluster(options: ProvideOptions = {}): Promise<Prov
 }
 
 /**
- * Chooses a provider, or returns undefined if the cluster should be local.
+ * @internal Chooses a provider, or returns undefined if the cluster should be local.
  *
  * @throws NoClusterError if the requested batch system is unavailable
  */

@@ -44,6 +44,7 @@ export { Client } from "./client.js";
 export type { ComputeOptions, MapOptions, SubmitOptions } from "./client-options.js";
 export {
   type ClusterProvider,
+  chooseProvider,
   clusterOfStarter,
   type ProvidedCluster,
   provideCluster,

@@ -249,6 +249,7 @@ export type ServeRequest = {
       readonly entries: readonly string[];
       readonly calls: readonly SubmittedCall[];
     }
+  | { readonly op: "isLocal"; readonly options: Options }
   | { readonly op: "versionOfMap"; readonly map: PickledMap }
   | { readonly op: "finish"; readonly map: number }
   | { readonly op: "interrupt" | "release" | "endJobs" | "endMaps" }

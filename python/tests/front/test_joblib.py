@@ -93,8 +93,9 @@ class Contract(InFolder):
                 Parallel(-1)(delayed(abs)(1 / x) for x in (0, 1))
             with self.assertRaisesRegex(TypeError, "give output_dir to parallel_config"):
                 Parallel(-1, output_dir="out")([delayed(abs)(1)])
-            with self.assertRaisesRegex(TypeError, "np.memmap that is open for writing"):
-                Parallel(-1)([delayed(np.put)(np.memmap("output", mode="w+", shape=2), 0, 1)])
+            output = np.memmap("output", mode="w+", shape=2)
+            Parallel(-1)(delayed(np.put)(output, at, 1) for at in range(2))
+            self.assertEqual(output.tolist(), [1, 1])
             shared = []
             Parallel(2, require="sharedmem")(delayed(shared.append)(1) for _ in range(2))
             self.assertEqual((shared, Parallel(-1)([delayed(abs)(-1)])), ([1, 1], [1]))

@@ -4,6 +4,8 @@
 import {
   Client,
   type ComputeMapOptions,
+  chooseProvider,
+  currentClient,
   type DetachOptions,
   describeRun,
   localClusterSetup,
@@ -55,6 +57,13 @@ export async function connectIfNamed(
   signal: AbortSignal,
 ): Promise<Client | undefined> {
   return client ? Client.connect(String(client), { signal }) : undefined;
+}
+
+/** Whether a map that names no cluster on other machines would run here, and not in batch jobs. */
+export async function runsOnThisMachine(options: MapRequest["options"]): Promise<boolean> {
+  if (options.client || currentClient()) return true;
+  const batchSystem = options.batchSystem === undefined ? undefined : String(options.batchSystem);
+  return (await chooseProvider({ batchSystem, isQuiet: true })) === undefined;
 }
 
 export async function resumeMap(

@@ -28,7 +28,7 @@ import { commandLimits } from "../limits.js";
 import { AnswerWriter } from "./answers.js";
 import { errorFields } from "./error-fields.js";
 import { GrowingMaps } from "./growing-maps.js";
-import { resumeMap, setUpCluster, startMap } from "./maps.js";
+import { resumeMap, runsOnThisMachine, setUpCluster, startMap } from "./maps.js";
 import { RunReader } from "./runs.js";
 
 /** Increment this when a request or answer changes its meaning, but not for new fields or requests. */
@@ -127,6 +127,8 @@ class Session {
         return this.growingMaps.grow(this.#addressed(request), signal);
       case "endMaps":
         return this.growingMaps.end();
+      case "isLocal":
+        return runsOnThisMachine(request.options);
       case "arrange":
         return arrangeStep(request);
       case "versionOfMap":

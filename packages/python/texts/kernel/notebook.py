@@ -25,6 +25,7 @@ from _acme.observing import pools
 from _acme.observing.openers import after_import, remove_callbacks
 from _acme.randomness import generators
 from _acme.randomness.streams import Streams
+from _acme.sharing import guard
 
 #: A call of a growing map brings its own archive entries, under this key of its references.
 CARRIED = "(carried)"
@@ -49,8 +50,6 @@ class Function:
         self.cells: dict[str, str] = {}
         #: The names that the kernel's ``__main__`` has.
         self._kernel_names: list[str] = []
-        #: The variables and arguments that hold a memmap which is open for writing.
-        self._memmaps: list[str] = []
         #: What a call of a growing map has brought along: its function and arguments.
         self._carried: dict[str, Any] = {}
 
@@ -73,7 +72,7 @@ class Function:
         entries = self._archive.entries
         kernel = json.loads(entries.read("kernel")) if "kernel" in entries else {}
         self.cells, self._kernel_names = kernel.get("cells", {}), kernel.get("names", [])
-        self._memmaps = kernel.get("memmaps", [])
+        guard.begin(kernel.get("program"))
         for name in kernel.get("settings", ()):
             after_import(name, self._apply_settings)
         for name in {one.rpartition(".")[0] for one in self._spec.get("modules", ())} - {""}:
@@ -107,7 +106,8 @@ class Function:
                 self._streams.add_copies(self._archive.generators)
             pools.current_call = self._spec, dict(references), self._carried
             args = [keywords.pop(name) for name in (self._carried or self._spec)["positional"]]
-            value = function.call(*args, **keywords)
+            with guard.watching:
+                value = function.call(*args, **keywords)
         except BaseException as error:
             if self._carried or type(function._found) is JoblibCall:
                 folder = self._spec.get("resultsFolder", self._spec["folder"])
@@ -119,12 +119,6 @@ class Function:
 
     def advice(self, error: BaseException) -> list[str]:
         """Explains an error that the same call would probably not raise in the kernel."""
-        if self._memmaps and isinstance(error, ValueError) and "read-only" in str(error):
-            return [
-                f"The memmap in {' and '.join(self._memmaps)} is read-only in a call, whose writes "
-                f"would not reach its file. Return the values, or open it in {self._name}. With "
-                "mode='c', each call gets a copy that it may change."
-            ]
         missing = set(self._kernel_names) - vars(sys.modules["__main__"]).keys()
         # Examining the user's objects may raise, which must not hide the call's own error.
         with contextlib.suppress(Exception):

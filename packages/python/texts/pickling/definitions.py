@@ -171,6 +171,8 @@ def members_of(holder: Any) -> dict[str, Any]:
             name: one
             for name, one in members.items()
             if not (type(one) in slots and one.__objclass__ in (holder, object))
+            # ctypes makes these descriptors from `_fields_`.
+            and type(one).__name__ != "CField"
         }
         if vars(holder).get("__annotate_func__"):
             members["__annotations__"] = annotations_of(holder)

@@ -35,6 +35,9 @@ from cloudpickle import cloudpickle
 
 from _acme.pickling import definitions, lost_state
 
+#: ctypes reads these members when a class is created.
+_CTYPES_LAYOUT = ("_type_", "_length_", "_fields_", "_pack_", "_align_", "_layout_", "_anonymous_")
+
 
 class Call:
     """Pickles as a call, so that it unpickles as that call's result."""
@@ -193,6 +196,8 @@ class Pickler(cloudpickle.Pickler):
         early: dict[str, Any] = {"__qualname__": kind.__qualname__}
         early.update({k: members.pop(k) for k in ("__slots__", "__dict__") if k in members})
         early.update({k: members[k] for k in ("__module__", "__orig_bases__") if k in members})
+        if type(kind).__module__ in ("_ctypes", "ctypes._endian"):
+            return self._ctypes_class(kind, early, members)
         maker = next(filter(definitions.is_imported, type(kind).__mro__))
         hooked = [base for base in kind.__mro__[1:] if not definitions.is_imported(base)]
         make = functools.partial(helper("new_class"), type(kind), maker, hooked)
@@ -212,6 +217,16 @@ class Pickler(cloudpickle.Pickler):
         ]
         args = (make, kind.__name__, kind.__bases__, early, self.tracking_id(kind), None)
         return with_steps(cloudpickle._make_skeleton_class, args, steps)
+
+    def _ctypes_class(self, kind: Any, early: dict[str, Any], members: dict[str, Any]) -> Any:
+        """Its metaclass cannot be imported or bypassed, and its layout is set only once."""
+        if kind.__base__.__name__ == "Array" and kind is kind._type_ * kind._length_:
+            return operator.mul, (kind._type_, kind._length_)
+        early.update({k: members.pop(k) for k in _CTYPES_LAYOUT if k in members})
+        steps = [Call(setattr, kind, *one) for one in members.items()]
+        make = Call(type, kind.__base__)
+        args = (make, kind.__name__, kind.__bases__, early, self.tracking_id(kind), None)
+        return with_steps(cloudpickle._make_skeleton_class, args, steps + self.last_steps(kind))
 
     def _open_class(self) -> list[Any]:
         self._open_classes += 1

@@ -45,10 +45,6 @@ def reduce(array: Any, is_base_sent: bool) -> Any:
     if is_view and array.flags.writeable == base.flags.writeable and not base.dtype.hasobject:
         start = plain.__array_interface__["data"][0] - base.__array_interface__["data"][0]
         return numpy.ndarray, (plain.shape, plain.dtype, base, start, plain.strides)
-    if writes_to_file(array):
-        # A write to the copy would not reach the file, so it must fail.
-        plain = (plain if plain.flags.forc else numpy.ascontiguousarray(plain)).view()
-        plain.flags.writeable = False
     if _overlaps(plain):
         start = sum((1 - n) * step for n, step in _axes(plain) if step < 0)
         return numpy.ndarray, (plain.shape, plain.dtype, _span(plain), start, plain.strides)

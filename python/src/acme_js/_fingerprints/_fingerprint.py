@@ -53,10 +53,13 @@ class Fingerprints:
 
     It keeps all visited values alive, so use a new instance for each map.
     ``ignored_effort`` names parts of estimators that do not count: see ``_estimators.py``.
+    Without ``knows_sharing``, locks and shared memory are treated like any other value.
     """
 
-    def __init__(self, ignored_effort: frozenset[str] = frozenset()) -> None:
-        self.ignored_effort = ignored_effort
+    def __init__(
+        self, ignored_effort: frozenset[str] = frozenset(), knows_sharing: bool = True
+    ) -> None:
+        self.ignored_effort, self.knows_sharing = ignored_effort, knows_sharing
         #: The members of ``ignored_effort`` that occurred in this map's estimators.
         self.dropped_effort: set[str] = set()
         #: Whether these two rules have applied. If so, earlier releases had other fingerprints.
@@ -85,6 +88,8 @@ class Fingerprints:
         #: The random generators in each argument that has any, by the argument's id.
         self.generators: dict[int, dict[int, tuple[str, Any]]] = {}
         self.writable_files: set[str] = set()
+        #: The variable or argument that holds each array whose memory may be shared, by its id.
+        self.view_names: dict[int, str] = {}
         #: Short digests by attribute path, for each code part or argument digest.
         self.details: dict[str, dict[str, str]] = {}
         self.details_left = DETAILS_MAX

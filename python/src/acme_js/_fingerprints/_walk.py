@@ -19,6 +19,7 @@ import numpy
 
 from _acme.pickling import definitions
 from _acme.randomness import generators
+from acme_js import _sharing
 from acme_js._fingerprints import _arrays, _estimators, _libraries
 from acme_js._fingerprints._digests import digest_of, joined
 from acme_js._fingerprints._fields import Field, attributes_of, entries_of, reduced_fields
@@ -73,11 +74,16 @@ class Walk:
         self._name = name
         try:
             return self._digest(value)
+        except _sharing.RefusedError as error:
+            raise TypeError(f"{self._place()} cannot be sent to the workers: {error}") from None
         except Exception as error:
-            raise TypeError(
-                f"{self._place()} cannot be sent to the workers ({error}): make it inside the "
-                "function, or once for each process with initializer="
-            ) from error
+            advice = "make it inside the function, or once for each process with initializer="
+            if name in ("initargs", "the initializer"):
+                advice = "let the initializer itself create it"
+            if "_thread." in str(error):
+                advice += ". To exclude other processes, take a multiprocessing.Lock"
+            message = f"{self._place()} cannot be sent to the workers ({error}): {advice}"
+            raise TypeError(message) from error
 
     def _place(self) -> str:
         return self._name + "".join(self._path[:DETAIL_DEPTH]).partition("?")[0]
@@ -139,6 +145,8 @@ class Walk:
             pieces = sorted(self._field("?", one) for one in value)
             self._sets -= 1
             return pieces
+        if self._found.knows_sharing and (reference := self._shared(value)):
+            return [self._field("?", reference)]
         if kind in (numpy.ndarray, numpy.memmap):
             return self._array(value)
         if kind in (bytearray, memoryview, pickle.PickleBuffer):
@@ -154,6 +162,12 @@ class Walk:
         pieces = self._fields(self._contents(value))
         self._libraries -= is_library
         return pieces
+
+    def _shared(self, value: Any) -> Any:
+        """Returns what stands for a lock, a queue or shared memory, and None for other values."""
+        if issubclass(type(value), numpy.ndarray) and value.base is not None:
+            self._found.view_names.setdefault(id(value), self._name)
+        return _sharing.fingerprinted(value)
 
     def _fields(self, fields: Iterable[Field]) -> list[str]:
         return [self._field(step, part) for step, part in fields]

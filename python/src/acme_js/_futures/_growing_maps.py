@@ -83,7 +83,7 @@ class GrowingMaps:
         self._warnings: set[str] = set()
         self._ending = contextlib.ExitStack()
         #: To be active whenever something is pickled for these maps.
-        self.sharing = Sharing(is_stored=bool(folder))
+        self.sharing = Sharing(bool(folder), self._is_local)
         self._ending.callback(self.sharing.close)
         self._channel: Channel | None = None
         #: Whether the workers are those of a cluster that other machines may have joined.
@@ -162,6 +162,13 @@ class GrowingMaps:
             self._has_remote_cluster = bool(address) and "://127.0.0.1:" not in address
             self._channel = Channel(connection, display, self._queue.on_events)
         return self._channel
+
+    def _is_local(self) -> bool:
+        """Whether all calls run on this machine."""
+        channel = self._connect()
+        if self._options.get("local") or self._has_remote_cluster:
+            return bool(self._options.get("local"))
+        return bool(channel.ask({"op": "isLocal", "options": self._options})[1])
 
     def _place(self, function: str = "", **wish: Any) -> Any:
         """Asks the server for a folder in which to store pickles."""

@@ -80,8 +80,9 @@ def refuse_writable_files(pickled: PickledMap) -> None:
     """Raises for a writable memmap, a common way to return results with joblib's own backends."""
     for name in pickled.found.writable_files:
         raise TypeError(
-            f"{name} holds a np.memmap that is open for writing, but with the backend acme "
-            'calls write to a copy: return their results instead, or open it with mode="r"'
+            f"{name} holds a np.memmap that is open for writing, but calls that are stored, or "
+            "that run in batch jobs, would write to a copy: return their results, open it with "
+            'mode="r", or give local=True and no output_dir'
         )
 
 

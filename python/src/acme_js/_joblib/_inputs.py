@@ -28,6 +28,7 @@ import numpy
 from _acme.pickling import definitions
 from acme_js._fingerprints import _arrays
 from acme_js._joblib._calls import Item, is_context
+from acme_js._sharing import may_be_shared
 
 #: An array or pickle of this size is copied into the file.
 LARGE_BYTES = 2**16
@@ -239,8 +240,10 @@ def _value(argument: Any) -> Any:
 
 def _is_kept(value: Any) -> bool:
     """Whether a value is passed on uncopied, since a copy would lose its identity or be larger."""
+    if may_be_shared(value):
+        return True
     if type(value) is numpy.ndarray:
-        return _arrays.stored_bytes(value) < value.nbytes or _arrays.writes_to_file(value)
+        return _arrays.stored_bytes(value) < value.nbytes
     kinds = (*definitions.DEFINITIONS, numpy.memmap, numpy.number)
     return type(value) is object or issubclass(type(value), kinds)
 

@@ -24,6 +24,7 @@ from cloudpickle import cloudpickle
 
 from _acme.kernel.archive import linked_entry
 from _acme.pickling import definitions, pickler
+from acme_js import _sharing
 from acme_js._arguments import Calls
 from acme_js._fingerprints import _arrays
 from acme_js._fingerprints._fingerprint import Fingerprints
@@ -102,7 +103,8 @@ class ArchiveWriter:
         self._archive.add("sources", json.dumps(sources).encode())
         names = [name for name in vars(sys.modules["__main__"]) if isinstance(name, str)]
         kernel = {"settings": list(settings), "cells": _cells(list(sources)), "names": names}
-        kernel["memmaps"] = sorted(self.found.writable_files)
+        if not _sharing.current().is_stored:
+            kernel["program"] = _sharing.current().address
         self._archive.add("kernel", json.dumps(kernel).encode())
 
     def _add_values(
@@ -250,6 +252,8 @@ class _Layer(pickler.Pickler):
     def reducer_override(self, value: Any) -> Any:
         if type(value) is Call:
             return NotImplemented
+        if shared := _sharing.reduce(value, self._archive.found.view_names.get(id(value), "")):
+            return shared
         if type(value) in (numpy.ndarray, numpy.memmap):
             return _arrays.reduce(value, is_base_sent=id(value.base) in self._archive.shared_ids)
         if home := self._archive.found.users_modules.home_of(value):

@@ -80,7 +80,8 @@ class Snapshots:
     """With ``fills_caches``, it calls a cached function to see its unchanged result."""
 
     def __init__(self, fills_caches: bool = False) -> None:
-        self._found = Fingerprints()
+        # The locks and shared memory of two processes cannot be compared.
+        self._found = Fingerprints(knows_sharing=False)
         self._fills_caches = fills_caches
 
     def of(self, place: Place, value: Any) -> Snapshot:

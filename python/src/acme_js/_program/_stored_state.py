@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 from _acme import module_state
 from _acme.pickling import definitions, pickler
 from _acme.randomness import generators
+from acme_js import _sharing
 from acme_js._errors import AcmeError
 from acme_js._fingerprints._fingerprint import Fingerprints
 from acme_js._fingerprints._walk import has_identity
@@ -66,6 +67,8 @@ class StoredState:
             self._add_derived()
             self._add_aliases()
         self._parts = self._count()
+        if _sharing.current().is_of_pool:
+            self._add_inherited()
         for link in self._shared_objects():
             self._links.setdefault(id(link.value), []).append(link)
 
@@ -289,6 +292,17 @@ class StoredState:
                 apply = sent[id(value)].apply
                 apply = module_state.refill_alias if apply is module_state.refill else apply
                 self.changes.append(Change(apply, place, value))
+
+    def _add_inherited(self) -> None:
+        """Sends the locks, queues and shared memory of modules. They do not count as code."""
+        last = Place("", ())
+        for place, value in self._places():
+            is_set = not self._initialized.isdisjoint(key for _, key in place.steps)
+            if not is_set and not _is_inside(place, last) and _sharing.is_inherited(value):
+                last = place
+                self._found.modules.add(place.module)
+                self.changes = [one for one in self.changes if not _is_inside(one.place, place)]
+                self.changes.append(Change(module_state.assign, place, value))
 
     def _places(self) -> Iterator[tuple[Place, Any]]:
         for variable in self._variables.items():

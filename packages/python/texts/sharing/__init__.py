@@ -1,0 +1,1 @@
+"""The locks, queues and memory that calls share with the program (``acme_js/_sharing``)."""
