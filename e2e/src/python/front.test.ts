@@ -153,6 +153,10 @@ itInSoak("shares the memory and locks of libraries", { timeout: 1_800_000 }, () 
   expectFrontTests(installShared("loop").python, "test_sharing.Libraries"),
 );
 
+itInSoak("replays the replicates of a stored pool in any order", { timeout: 600_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_replay.Replicates"),
+);
+
 it("keeps the types of exceptions", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), isSoak ? "test_exceptions" : "test_exceptions.Pickles"),
 );
@@ -179,7 +183,7 @@ it("gives calls the kernel's packages, and finds Node", { timeout: 300_000 }, (c
   ),
 );
 
-it("continues runs of 0.3.0 and 0.4.0", { timeout: 300_000 }, (context) => {
+it("continues runs of 0.3.0, 0.4.0 and 0.6.0", { timeout: 300_000 }, (context) => {
   let python = pythonFor(context);
   try {
     // The runs hold bytecode of that Python, and fingerprints of objects of these versions.
@@ -195,6 +199,7 @@ it("continues runs of 0.3.0 and 0.4.0", { timeout: 300_000 }, (context) => {
       "test_migration.Release04",
       "test_results_stay_although_their_fingerprints_had_caches",
     ),
+    ...onlyInCi("test_replay.Release06", "test_calls_are_replayed_in_any_order"),
   );
 });
 

@@ -176,6 +176,7 @@ export {
   FileOverwrittenError,
   FolderNotSharedError,
   firstCommand,
+  functionTagsIn,
   Grid,
   type GrowingMap,
   getTaskContext,

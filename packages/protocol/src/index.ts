@@ -164,6 +164,7 @@ export type {
   ServeRequest,
   StoredRequest,
   SubmittedCall,
+  SubmittedVariables,
   ValueData,
   VariablesRequest,
 } from "./serve-messages.js";

@@ -66,6 +66,8 @@ export interface PickledFunction {
   readonly settings?: Readonly<Record<string, string>> | undefined;
   /** For a run that an earlier release began with this code, the set-up that stops only new runs. */
   readonly waived?: readonly string[] | undefined;
+  /** For a growing map, what the kernel needs to find its calls again. `_replay.py` describes it. */
+  readonly replay?: unknown;
   /** The global generators that the kernel has seeded, as `global_streams.py` reads them. */
   readonly seeds?: Readonly<Record<string, readonly [root: string, isStated: boolean]>> | undefined;
   /** Present if each process has a line to the kernel. */
@@ -146,6 +148,16 @@ export interface PlaceRequest {
   readonly isHeld?: boolean | undefined;
 }
 
+/** How the variables of a submitted call's function differ from those of the first call in its run. */
+export interface SubmittedVariables {
+  /** The labels of those that differ, by name. */
+  readonly values: Readonly<Record<string, unknown>>;
+  /** The labels that they had in the first call, as far as those are known. */
+  readonly first?: Readonly<Record<string, unknown>> | undefined;
+  /** The first call's variables that this function does not have. */
+  readonly lacking?: readonly string[] | undefined;
+}
+
 /** A call of a growing map. It carries its function, since that may differ from the map's first. */
 export interface SubmittedCall {
   /** The `position` of the event that tells its outcome. */
@@ -153,6 +165,7 @@ export interface SubmittedCall {
   /** Identifies the call in its run, and differs between equal calls. Empty if nothing is stored. */
   readonly key: string;
   readonly labels: Readonly<Record<string, unknown>>;
+  readonly variables?: SubmittedVariables | null | undefined;
   readonly references: Readonly<Record<string, string>>;
   readonly positional: readonly string[];
   /** Gives equal calls different random streams. */
@@ -214,7 +227,7 @@ export type ServeRequest = {
   | ({ readonly op: "place" } & PlaceRequest)
   | ({ readonly op: "arrange" } & ArrangeRequest)
   | { readonly op: "undoMoves"; readonly block: string; readonly moves: readonly MovedRun[] }
-  | ({ readonly op: "stored" } & StoredRequest)
+  | ({ readonly op: "stored" | "tags" } & StoredRequest)
   | ({ readonly op: "variables" } & VariablesRequest)
   | {
       readonly op: "compute" | "detach" | "plan";
@@ -306,6 +319,8 @@ export type ServeEvent =
       readonly isTrusted: boolean;
       /** How long a submitted call took, unless it was stored before. */
       readonly ms?: number | undefined;
+      /** Whether a submitted call was stored before. */
+      readonly isReplayed?: true | undefined;
     })
   /** A submitted call has failed. `exception` is the base64 of a pickle, if Python could make one. */
   | {

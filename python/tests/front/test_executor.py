@@ -138,11 +138,10 @@ class Stored(InFolder):
             return list(pool.map(function, inputs))
 
     def test_an_edit_stops_the_replay_until_it_is_updated(self):
-        global RATE
-        self.addCleanup(globals().update, RATE=1)
         self.assertEqual(self.run_calls(scaled, [1, 2, 3]), [1, 2, 3])
-        RATE = 10
-        with self.assertRaisesRegex(acme_js.AcmeError, "RATE.*update=True"):
+        self.addCleanup(setattr, scaled, "__code__", scaled.__code__)
+        scaled.__code__ = (lambda x: logged(x) * RATE * 10).__code__
+        with self.assertRaisesRegex(acme_js.AcmeError, "scaled changed.*update=True"):
             self.run_calls(scaled, [1, 2])
         self.assertEqual(self.run_calls(scaled, [2, 4], update=True), [20, 40])
         calls()

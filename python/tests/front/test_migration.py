@@ -35,7 +35,7 @@ class InProject(unittest.TestCase):
         ended = subprocess.run(command, cwd=self.folder, capture_output=True, text=True)
         self.assertEqual(ended.stdout.strip(), results, ended.stderr)
         self.assertEqual(sorted(log.read_text().split()), calls.split(), ended.stderr)
-        self.assertRegex(ended.stderr, message)
+        self.assertRegex(ended.stderr, message or "^")
 
 
 class Release03(InProject):

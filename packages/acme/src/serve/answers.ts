@@ -7,7 +7,7 @@ import { commandLimits } from "../limits.js";
 
 type ValueEvent = Extract<ServeEvent, { event: "value" }>;
 
-interface SentValue extends Pick<ValueEvent, "position" | "isTrusted" | "ms"> {
+interface SentValue extends Pick<ValueEvent, "position" | "isTrusted" | "ms" | "isReplayed"> {
   readonly data: ValueData;
 }
 
@@ -51,7 +51,7 @@ export class AnswerWriter {
   async sendValues(values: readonly SentValue[]): Promise<void> {
     const { servedPieceBytes } = commandLimits;
     let lines = "";
-    for (const { position, isTrusted, ms, data } of values) {
+    for (const { position, isTrusted, ms, isReplayed, data } of values) {
       const parts: string[] = [];
       for (let rest of data.parts) {
         for (; rest.length > servedPieceBytes; rest = rest.subarray(servedPieceBytes)) {
@@ -61,7 +61,8 @@ export class AnswerWriter {
         parts.push(toBase64(rest));
       }
       const { recipe, dtypes, file } = data;
-      const event = { event: "value", position, isTrusted, ms, recipe, dtypes, parts, file };
+      const about = { position, isTrusted, ms, isReplayed };
+      const event = { event: "value", ...about, recipe, dtypes, parts, file };
       lines += lineOf(event);
     }
     await this.#writeBuffered(lines);

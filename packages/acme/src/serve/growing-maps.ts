@@ -87,7 +87,7 @@ export class GrowingMaps {
     const { id: position } = outcome;
     if ("failure" in outcome)
       return this.#answers.send({ event: "failed", position, ...callErrorFields(outcome.failure) });
-    const { data, durationMs: ms } = outcome;
-    return this.#answers.sendValues([{ position, data, ms, isTrusted: true }]);
+    const { data, durationMs: ms, isReplayed } = outcome;
+    return this.#answers.sendValues([{ position, data, ms, isReplayed, isTrusted: true }]);
   }
 }

@@ -7,6 +7,7 @@ import {
   arrangeStep,
   currentClient,
   endKeptJobs,
+  functionTagsIn,
   keepWorkersWarm,
   makeObjectsFolder,
   type ObjectsFolder,
@@ -137,6 +138,8 @@ class Session {
         return undoMoves(request.block, request.moves);
       case "stored":
         return storedFunctionIn(request);
+      case "tags":
+        return functionTagsIn(request);
       case "variables":
         return variablesOfCalls(request);
       case "compute":

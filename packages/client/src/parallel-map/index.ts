@@ -96,7 +96,7 @@ export type { GrowingMap, SubmittedOutcome } from "./run/growing-map.js";
 export { MapRun } from "./run/map-run.js";
 export type { DryRunReport, EstimateOptions, MapEstimate } from "./run/trial-calls.js";
 export { makeObjectsFolder, type ObjectsFolder } from "./session/objects-folder.js";
-export { storedFunctionIn, variablesOfCalls } from "./session/pickled-run.js";
+export { functionTagsIn, storedFunctionIn, variablesOfCalls } from "./session/pickled-run.js";
 export { type CallOutcome, readCallLog } from "./status/call-log.js";
 export { CallReads } from "./status/call-reads.js";
 export { describeRun, type RunDescription } from "./status/describe-run.js";

@@ -2,6 +2,7 @@
 // those calls to `.acme/submitted.ndjson`, and reads them back. A call is found by its key, so a later session may
 // submit the same calls in any order.
 import { closeSync, fdatasyncSync, openSync, writeFileSync } from "node:fs";
+import type { SubmittedVariables } from "@acme/protocol";
 import { readTextNow } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { type TakenEntries, toEntry } from "../inputs/given-arguments.js";
@@ -15,6 +16,7 @@ export interface SubmittedLine {
   readonly key: string;
   /** How its arguments are shown, by name. */
   readonly labels: Readonly<Record<string, unknown>>;
+  readonly variables?: SubmittedVariables | undefined;
 }
 
 /** Skips a line that a crash has cut short. Its call was never sent. */
@@ -52,12 +54,18 @@ export function appendSubmitted(
   }
 }
 
-/** The arguments of the calls, for display. Undefined if no call is listed. */
+/** The arguments of the calls and the variables that differ between them, for display. Undefined if no call is listed. */
 export function submittedArguments(paths: RunPaths): TakenEntries | undefined {
   const columns = new Map<string, TakenEntries["entries"][number]>();
-  let hasCalls = false;
-  for (const { i, labels } of readSubmitted(paths)) {
-    hasCalls = true;
+  const lines = [...readSubmitted(paths)];
+  const first = {};
+  for (const { variables } of lines) Object.assign(first, variables?.first);
+  for (const line of lines) {
+    const { i, variables } = line;
+    const own = Object.entries({ ...first, ...variables?.values }).filter(
+      ([name]) => !(Object.hasOwn(line.labels, name) || variables?.lacking?.includes(name)),
+    );
+    const labels = { ...line.labels, ...Object.fromEntries(own) };
     for (const [name, label] of i < storageLimits.inputsTaken ? Object.entries(labels) : []) {
       const column = columns.get(name) ?? [];
       column[i] = toEntry(decodeLabel(label));
@@ -65,5 +73,5 @@ export function submittedArguments(paths: RunPaths): TakenEntries | undefined {
     }
   }
   const names = Array.from(columns.keys(), (name) => name.replaceAll(/[\s/.]/g, "_"));
-  return hasCalls ? { names, entries: [...columns.values()], areLabels: true } : undefined;
+  return lines.length > 0 ? { names, entries: [...columns.values()], areLabels: true } : undefined;
 }

@@ -54,10 +54,14 @@ class Fingerprints:
     It keeps all visited values alive, so use a new instance for each map.
     ``ignored_effort`` names parts of estimators that do not count: see ``_estimators.py``.
     Without ``knows_sharing``, locks and shared memory are treated like any other value.
+    ``like`` has seen the same values, whose arrays then need not be hashed again.
     """
 
     def __init__(
-        self, ignored_effort: frozenset[str] = frozenset(), knows_sharing: bool = True
+        self,
+        ignored_effort: frozenset[str] = frozenset(),
+        knows_sharing: bool = True,
+        like: Fingerprints | None = None,
     ) -> None:
         self.ignored_effort, self.knows_sharing = ignored_effort, knows_sharing
         #: The members of ``ignored_effort`` that occurred in this map's estimators.
@@ -82,7 +86,7 @@ class Fingerprints:
         #: The names that a string in that code calls, as a formula does.
         self.called_in_texts: set[str] = set()
         #: The variables that the initializer sets, by the id of their scope and by name.
-        self.initialized: set[tuple[int, str]] = set()
+        self.initialized: set[tuple[int, str]] = like.initialized if like else set()
         #: The size in bytes of each captured variable, by name.
         self.sizes: dict[str, int] = {}
         #: The random generators in each argument that has any, by the argument's id.
@@ -95,7 +99,7 @@ class Fingerprints:
         self.details_left = DETAILS_MAX
         self.code = Walk(self, collections.deque())
         self._read_by_code: set[str] = set()
-        self._digests: dict[int, tuple[Any, str]] = {}
+        self._digests: dict[int, tuple[Any, str]] = dict(like._digests) if like else {}
         self._definitions: dict[int, Fingerprint] = {}
         #: Keeps visited objects alive, so that their ids are not reused.
         self.alive: list[Any] = []

@@ -6,6 +6,7 @@ data to send for one of them. ``_growing_maps.py`` uses the other methods to cho
 
 from __future__ import annotations
 
+import functools
 import hashlib
 import json
 import os
@@ -20,6 +21,7 @@ import numpy
 from _acme.kernel.archive import BUNDLE_SUFFIX, linked_entry
 from acme_js._arguments import Calls
 from acme_js._fingerprints._digests import joined
+from acme_js._fingerprints._variables import INITIALIZER, VERSION, Separated
 from acme_js._migrations import _adoption
 from acme_js._pickling._archive_stores import MemoryArchive
 from acme_js._pickling._labels import LABEL_ENTRIES, labels_of
@@ -27,7 +29,6 @@ from acme_js._pickling._objects import PickledMap
 
 #: The entries of an archive that a process reads once. All calls of a growing map have the same.
 _OF_PROCESS = ("process", "settings of ")
-_VERSION = "the Python version"
 
 
 class PickledCall(NamedTuple):
@@ -38,13 +39,22 @@ class PickledCall(NamedTuple):
     entries: dict[str, bytes]
     #: The large buffers that it needs, by their files' names.
     files: list[str]
+    variables: dict[str, Any] | None = None
+
+
+class Variant(NamedTuple):
+    """A function with the values of its variables, in a stored run."""
+
+    key: str
+    #: Shown in the column ``acme_function``, unless it is empty.
+    tag: str
+    #: The ``variables`` of a ``SubmittedCall``.
+    variables: dict[str, Any] | None
 
 
 class Origin(NamedTuple):
     """The code that a growing map started with, taken from its first batch."""
 
-    #: The fingerprints of the function that counts as the run's code, if one does.
-    code: dict[str, str] | None
     sources: bytes
     stamps: dict[str, tuple[int, int] | None]
 
@@ -58,6 +68,7 @@ class Batch:
 
     ``used_generators`` has the random generators of earlier calls by id, and gets those of these.
     It is None if calls are to get plain copies. ``stored`` finds the function of a run by its name.
+    With ``is_held``, the generators keep their states until ``advance_generators``.
     """
 
     def __init__(
@@ -68,6 +79,7 @@ class Batch:
         initializer: tuple[Any, Any],
         used_generators: dict[int, Any] | None,
         stored: Callable[[str], dict[str, Any] | None] = lambda _: None,
+        is_held: bool = False,
     ) -> None:
         self.name, self.calls = name, calls
         self.pickled = pickled = PickledMap.of(function, name, calls, initializer)
@@ -79,21 +91,36 @@ class Batch:
             pickled.split_generators(None, used_generators)
         self.archive = MemoryArchive()
         pickled.write_to(self.archive)
-        if pickled.generators is not None:
-            pickled.generators.take(None, name)
+        if not is_held:
+            self.advance_generators()
         #: Whether an edit of the function outdates its run. Closures and the objects of methods
         #: usually differ between calls, so they count like arguments.
         self.is_code = not isinstance(function, types.MethodType) and not (
             getattr(function, "__closure__", None) or name == "lambda"
         )
         if not self.is_code:
-            pickled.run_parts = {_VERSION: pickled.code_parts[_VERSION]}
+            pickled.run_parts = {VERSION: pickled.code_parts[VERSION]}
         modules = pickled.found.users_modules
         #: The time and size of each module file of the user's. A reload changes no fingerprint.
         self.stamps = {name: _stamp(path) for name, path in modules.files.items()}
         self.context = self._context()
         #: What calls carry for each layer: entries, and the names of files.
         self._carried: dict[str, tuple[dict[str, bytes], list[str]]] = {}
+
+    def advance_generators(self) -> None:
+        """Makes the program's next batch get other random numbers."""
+        if self.pickled.generators is not None:
+            self.pickled.generators.take(None, self.name)
+
+    @functools.cached_property
+    def separated(self) -> Separated:
+        return self.pickled.separated()
+
+    @property
+    def of_process(self) -> str:
+        """A digest of the initializer with its arguments and variables."""
+        has_initializer = INITIALIZER in self.pickled.code_parts
+        return hashlib.sha256(self.archive.entries["process"] * has_initializer).hexdigest()
 
     def _context(self) -> str:
         """A digest of all that a map gives its processes besides functions and arguments."""
@@ -108,8 +135,13 @@ class Batch:
         digest.update(repr(state).encode(errors="replace"))
         return digest.hexdigest()
 
-    def call(self, at: int, origin: Origin, is_stored: bool, sent_bytes: int) -> PickledCall:
-        """``sent_bytes`` is the size from which a layer goes into a file instead of being sent."""
+    def call(
+        self, at: int, origin: Origin, variant: Variant | None, sent_bytes: int
+    ) -> PickledCall:
+        """``sent_bytes`` is the size from which a layer goes into a file instead of being sent.
+
+        ``variant`` is None if the call is not stored.
+        """
         references = {
             name: values[0 if self.calls.columns[name].is_shared else at]
             for name, values in self.pickled.references.items()
@@ -126,17 +158,16 @@ class Batch:
             files += self._carried[layer][1]
         if self.archive.entries["sources"] != origin.sources:
             entries["sources"] = self.archive.entries["sources"]
-        if not is_stored:
+        if not variant:
             return PickledCall("", {}, references, entries, files)
-        code = self.pickled.code_parts
-        function = "" if code == origin.code else joined(sorted(map(" ".join, code.items())))
         # The suffix of a fingerprint says only where the value is stored.
         values = [one.partition("/")[0] if one[0] == "#" else one for one in references.values()]
         order = [*self.calls.positional, "*", *self.calls.columns]
         labels = self._labels(at, references)
-        if function:
-            labels["acme_function"] = f"{self.name} #{function[:6]}"
-        return PickledCall(joined([function, *values, *order]), labels, references, entries, files)
+        if variant.tag:
+            labels["acme_function"] = f"{self.name} #{variant.tag}"
+        identity = joined([variant.key, *values, *order])
+        return PickledCall(identity, labels, references, entries, files, variant.variables)
 
     def _bundled(
         self, entries: dict[str, bytes], files: list[str], sent_bytes: int
@@ -184,8 +215,7 @@ class Batch:
         return {**request, "name": name, "arguments": [], "pickled": pickled}
 
     def origin(self) -> Origin:
-        code = self.pickled.code_parts if self.is_code else None
-        return Origin(code, self.archive.entries["sources"], self.stamps)
+        return Origin(self.archive.entries["sources"], self.stamps)
 
 
 def _stamp(path: str) -> tuple[int, int] | None:

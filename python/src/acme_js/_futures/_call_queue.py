@@ -73,6 +73,8 @@ class CallQueue:
         #: The error of each stopped map. It is also in ``untold`` until a future has reported it.
         self.errors: dict[int, AcmeError] = {}
         self.untold: dict[int, AcmeError] = {}
+        #: How many calls have got a value or an error, and how many of those a stored result.
+        self.ended = self.replayed = 0
         #: Set once the server has ended.
         self.lost: BrokenExecutor | None = None
 
@@ -112,6 +114,8 @@ class CallQueue:
         kind, ids = event["event"], []
         if kind in ("value", "failed"):
             ids = [event["position"]]
+            self.ended += 1
+            self.replayed += event.get("isReplayed", False)
             if (call := self._sent.get(ids[0])) and call.name != self._measured:
                 self._measured = call.name
                 self._durations_ms.clear()
@@ -201,6 +205,7 @@ def _request(calls: list[Call]) -> dict[str, Any]:
             "id": call.id,
             "key": call.pickled.identity and f"{call.pickled.identity}-{call.repeat}",
             "labels": call.pickled.labels,
+            "variables": call.pickled.variables,
             "references": call.pickled.references,
             "positional": call.positional,
             "repeat": call.repeat,

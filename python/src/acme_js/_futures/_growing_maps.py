@@ -28,6 +28,7 @@ from acme_js._errors import AcmeError, warn
 from acme_js._futures._batch import Batch, Origin, PickledCall
 from acme_js._futures._buffer_files import BufferFiles
 from acme_js._futures._call_queue import Call, CallQueue
+from acme_js._futures._replay import Run, Runs
 from acme_js._options import for_node, initializer_of, new_seed
 from acme_js._pickling._archive_stores import MemoryArchive
 from acme_js._pickling._objects import PickledMap
@@ -50,6 +51,7 @@ class _Map(NamedTuple):
     origin: Origin
     #: How often each call has been submitted, if calls are stored.
     repeats: collections.Counter[str]
+    run: Run | None
 
 
 class GrowingMaps:
@@ -78,7 +80,7 @@ class GrowingMaps:
         #: Held while calls are pickled and maps are begun.
         self._lock = threading.RLock()
         self._maps: list[_Map] = []
-        self._run_counts: collections.Counter[str] = collections.Counter()
+        self._runs = Runs(self._folder, self._stored, self._tags) if self._folder else None
         self._ids = itertools.count()
         self._warnings: set[str] = set()
         self._ending = contextlib.ExitStack()
@@ -106,18 +108,20 @@ class GrowingMaps:
                 raise self._queue.lost
             # Node starts while the first calls are pickled.
             self._connect()
-            used = self._used_generators
-            batch = Batch(function, name, calls, self._initializer, used, self._stored)
+            used, stored = self._used_generators, self._stored
+            batch = Batch(function, name, calls, self._initializer, used, stored, is_held=True)
             self._examine(batch.pickled)
             used = used or {}
             for key in list(itertools.islice(used, max(len(used) - GENERATORS_MAX, 0))):
                 del used[key]
-            growing, is_stored = self._map_for(batch), bool(self._folder)
+            growing = self._map_for(batch)
+            variant = growing.run.variant_of(batch) if growing.run else None
+            batch.advance_generators()
             for text in set(batch.pickled.warnings) - self._warnings:
                 self._warnings.add(text)
                 warn(text)
             pickled = [
-                batch.call(at, growing.origin, is_stored, self._sent_bytes)
+                batch.call(at, growing.origin, variant, self._sent_bytes)
                 for at in range(calls.count)
             ]
             self._buffers.hold([x for one in pickled for x in one.files], batch.archive.buffers)
@@ -146,10 +150,19 @@ class GrowingMaps:
                 channel.ask({"op": "endMaps"}, is_last=True)
                 channel.join()
             self._channel = None
+            self._tell_replayed()
         while self._queue.untold:
             _, error = self._queue.untold.popitem()
             if error.code != "INTERRUPTED":
                 raise error
+
+    def _tell_replayed(self) -> None:
+        replayed, self._queue.replayed = self._queue.replayed, 0
+        if replayed:
+            calls = f"{replayed:,} of {self._queue.ended:,} call{'s' * (self._queue.ended > 1)}"
+            # A closed stream must not fail the shutdown.
+            with contextlib.suppress(OSError, ValueError):
+                print(f"acme: replayed {calls} from {self._folder}", file=sys.stderr)
 
     def _connect(self) -> Channel:
         if self._channel is None:
@@ -181,6 +194,9 @@ class GrowingMaps:
             return None
         return self._connect().ask({"op": "stored", "function": name, "outputDir": self._folder})[1]
 
+    def _tags(self, name: str) -> Any:
+        return self._connect().ask({"op": "tags", "function": name, "outputDir": self._folder})[1]
+
     def _map_for(self, batch: Batch) -> _Map:
         """Returns a map that can take this batch, and starts one if there is none."""
         key = batch.name if self._folder else "", batch.context
@@ -192,7 +208,13 @@ class GrowingMaps:
                 return growing
         if len(self._maps) >= MAPS_MAX:
             self._finish_idle()
-        self._maps.append(_Map(self._begin(batch), key, batch.origin(), collections.Counter()))
+        run = None
+        if self._runs is not None:
+            run, stored = self._runs.choose(batch)
+            batch.pickled.run_parts = run.parts
+            batch.pickled.adopt(stored, str(self._folder), {})
+        number = self._begin(batch, run)
+        self._maps.append(_Map(number, key, batch.origin(), collections.Counter(), run))
         return self._maps[-1]
 
     def _finish_idle(self) -> None:
@@ -206,19 +228,16 @@ class GrowingMaps:
             self._maps.remove(growing)
             self._connect().tell({"op": "finish", "map": growing.id})
 
-    def _begin(self, batch: Batch) -> int:
-        name, options = batch.name, self._options
+    def _begin(self, batch: Batch, run: Run | None) -> int:
+        name, options = run.name if run else batch.name, self._options
         archive = batch.archive_of_map()
         where: dict[str, Any]
-        if self._folder:
-            self._run_counts[name] += 1
-            name += f"_{self._run_counts[name]}" * (self._run_counts[name] > 1)
-            batch.pickled.adopt(self._stored(name), self._folder, {})
+        if run is not None:
             place = self._place(name, outputDir=self._folder)
             self._ending.callback(remove_unread, place["objects"])
             options = {**options, "outputDir": place["folder"]}
             files = archive.write(place["objects"], options.get("fsync", True))
-            where = {"folder": place["objects"], "files": files}
+            where = {"folder": place["objects"], "files": files, "replay": run.record._asdict()}
         else:
             where = self._hand_over(archive)
         request = batch.request(name, where)

@@ -15,6 +15,7 @@ from typing import Any
 from _acme.randomness import generators, global_generators
 from acme_js._arguments import Calls
 from acme_js._fingerprints._map_fingerprints import MapDefinition, fingerprint_map
+from acme_js._fingerprints._variables import Separated, separated
 from acme_js._generators import Children, SharedGenerators, key_of_call, with_states
 from acme_js._migrations import _adoption
 from acme_js._migrations._migration import FORMAT, migrate
@@ -116,6 +117,13 @@ class PickledMap:
         pickled: dict[str, Any] = self.request["pickled"]
         return pickled
 
+    @functools.cached_property
+    def former_surroundings(self) -> Surroundings:
+        return _adoption.former_surroundings(self._map.definition)
+
+    def separated(self) -> Separated:
+        return separated(self._map)
+
     def other_parts(self) -> dict[str, str]:
         """The fingerprints of what counts as code, besides the function and its variables."""
         return self.surroundings.added_to(self._map.setting_parts(self.surroundings.settings))
@@ -177,7 +185,7 @@ class PickledMap:
         now = then = self.surroundings
         if is_earlier := _adoption.is_earlier(stored):
             if stored["parts"] != self._parts():
-                then = _adoption.former_surroundings(self._map.definition)
+                then = self.former_surroundings
             if not former:
                 former = {"references": self.references, "parts": self._own_parts()}
             names = {*self.found.names(), *now.state.reach.names}

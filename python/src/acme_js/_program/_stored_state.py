@@ -48,7 +48,8 @@ class StoredState:
         self._found, self._modules = found, found.users_modules
         self.changes: list[Change] = []
         self._links: dict[int, list[Change]] = {}
-        self._parts: dict[str, str] = {}
+        #: The fingerprints of the changes.
+        self.parts: dict[str, str] = {}
         roots = [*found.definitions.values(), *found.imported.values()]
         self.reach = Reach(self._modules, roots if self._modules.files else ())
         self._edited = list(filter(self._is_edited, self.reach.functions))
@@ -66,7 +67,7 @@ class StoredState:
         if self.changes:
             self._add_derived()
             self._add_aliases()
-        self._parts = self._count()
+        self.parts = self._count()
         if _sharing.current().is_of_pool:
             self._add_inherited()
         for link in self._shared_objects():
@@ -74,7 +75,7 @@ class StoredState:
 
     def added_to(self, parts: dict[str, str]) -> dict[str, str]:
         """Returns the map's code fingerprints, extended by those of the changes."""
-        return {**parts, **{k: parts.get(k, "") + one for k, one in self._parts.items()}}
+        return {**parts, **{k: parts.get(k, "") + one for k, one in self.parts.items()}}
 
     def is_used_by_program(self, name: str) -> bool:
         """Whether the program itself names a variable of ``reach``, also through its functions."""

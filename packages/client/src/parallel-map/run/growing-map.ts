@@ -19,7 +19,8 @@ export type SubmittedOutcome = { readonly id: number } & (
   | { readonly failure: MapFailure }
   | {
       readonly data: ValueData;
-      /** Absent for a result of an earlier session. */
+      /** Whether it is the result of an earlier session. That has no duration. */
+      readonly isReplayed?: true;
       readonly durationMs?: number | undefined;
     }
 );
@@ -110,7 +111,7 @@ export class GrowingMap implements Growth {
     this.#source.add(missing);
     if (missing.length > 0) this.#needsWorkers.resolve(true);
     for (const [id, position] of found)
-      await this.#parts.onOutcome({ id, data: await this.#read(position) });
+      await this.#parts.onOutcome({ id, data: await this.#read(position), isReplayed: true });
   }
 
   async #reportOutcomes(run: MapRun<unknown, Output>): Promise<void> {

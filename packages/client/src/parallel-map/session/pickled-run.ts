@@ -7,6 +7,7 @@ import {
   findRun,
   givenFolder,
   NoRunError,
+  readSubmitted,
   recordedName,
   type StoredRun,
   taskIdAt,
@@ -34,6 +35,13 @@ export async function storedFunctionIn(
 ): Promise<PickledFunction | undefined> {
   const storedRun = await findRequestedRun(request);
   return storedRun && readPickledFunction(storedRun);
+}
+
+/** @internal The distinct values of the column `acme_function` in the run of a growing map. */
+export async function functionTagsIn(request: StoredRequest): Promise<unknown[]> {
+  const storedRun = await findRequestedRun(request);
+  const lines = storedRun ? readSubmitted(storedRun.paths) : [];
+  return [...new Set(Array.from(lines, ({ labels }) => labels.acme_function))];
 }
 
 /** @internal The environment variables that workers give the calls of a map, by position. */

@@ -1,7 +1,7 @@
 // A growing map gets its calls one by one from Python, perhaps in another order than last time. `StoredCalls.place`
 // finds each call's position in the run by its key. A call gets a new position if it is new, or if a file that it
 // read has changed. `read` returns a stored result for Python.
-import type { SubmittedCall } from "@acme/protocol";
+import type { SubmittedCall, SubmittedVariables } from "@acme/protocol";
 import {
   appendSubmitted,
   isRead,
@@ -13,6 +13,7 @@ import {
   statOf,
   type WrittenResult,
 } from "@acme/runs";
+import { mayBeCredential } from "@acme/runtime/exemptions";
 import { OtherUsersRunError } from "../errors/map-errors.js";
 import { findOtherAuthor } from "../status/run-author.js";
 import type { RunSession } from "./run-session.js";
@@ -52,10 +53,15 @@ export class StoredCalls {
       known.filter((at): at is number => at !== undefined && done.has(at)),
     );
     const lines: SubmittedLine[] = [];
-    const positions = calls.map(({ key, labels }, k) => {
+    const positions = calls.map(({ key, labels, variables }, k) => {
       const position = known[k];
       if (position !== undefined && !this.#changedCalls.has(position)) return position;
-      lines.push({ i: this.#nextPosition, key, labels });
+      lines.push({
+        i: this.#nextPosition,
+        key,
+        labels,
+        variables: variables ? withoutSecrets(variables) : undefined,
+      });
       return this.#nextPosition++;
     });
     if (lines.length > 0) appendSubmitted(paths, lines, { syncs: origin.fsync });
@@ -88,6 +94,17 @@ export class StoredCalls {
     }
     if (hasChanged) this.#changedCalls = await this.#session.files.changedCalls(kept);
   }
+}
+
+/** Other users can read the list of calls, whereas the function and its variables are private. */
+function withoutSecrets({ values, first = {}, lacking }: SubmittedVariables): SubmittedVariables {
+  const isSecret = ([name, label]: [string, unknown]): boolean => {
+    if (typeof label === "string") return !name.startsWith("$") && mayBeCredential(name, label);
+    return typeof label === "object" && Object.entries(label ?? {}).some(isSecret);
+  };
+  const shown = (labels: object) =>
+    Object.fromEntries(Object.entries(labels).filter((entry) => !isSecret(entry)));
+  return { values: shown(values), first: shown(first), lacking };
 }
 
 /** File systems round their times, by up to this much. */
