@@ -66,7 +66,7 @@ class Run:
 
     def _variant(self, batch: Batch, whole: str) -> Variant:
         record, now, parts = self.record, batch.separated, batch.pickled.code_parts
-        is_former = _tag(batch) in record.former_tags
+        is_former = parts == record.former or _tag(batch) in record.former_tags
         if is_former or (record.former is not None and not record.code):
             former = record.former or {}
             key = "" if parts == former else whole
