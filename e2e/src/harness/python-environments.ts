@@ -120,6 +120,11 @@ const shared = {
     ...["astropy", "cloudpickle", "duckdb", "h5netcdf", "h5py", "matplotlib", "mne", "nilearn"],
     ...["numba", "pandas", "polars", "scikit-learn", "statsmodels", "xarray"],
   ],
+  pools: [
+    ...["adaptive", "cloudpickle", "cma", "dask", "deap", "dynesty", "emcee", "lmfit", "networkx"],
+    ...["nevergrad", "pandas", "pygad", "pymoo", "pytest", "SALib", "scikit-learn", "torch"],
+    ...["tqdm", "zeus-mcmc"],
+  ],
   containers: ["cloudpickle", "h5py", "numpy"],
   frames: ["cloudpickle", "h5py", "polars", "scikit-learn", "statsmodels"],
   spark: ["pyspark"],

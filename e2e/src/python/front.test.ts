@@ -141,6 +141,10 @@ it("offers an Executor", { timeout: 900_000 }, (context) =>
   expectFrontTests(pythonFor(context), isSoak ? "test_executor" : "test_executor.Quick"),
 );
 
+it("offers a Pool", { timeout: 900_000 }, (context) =>
+  expectFrontTests(pythonFor(context), isSoak ? "test_pool" : "test_pool.Quick"),
+);
+
 it("shares locks, queues and memory with a pool's calls", { timeout: 900_000 }, (context) =>
   expectFrontTests(
     pythonFor(context),

@@ -12,7 +12,7 @@ heading names a module. \`help()\` shows the same text. To get started, read
 const topicsOfMain = [
   ["Maps", "notebooks", ["acme_js._map", "acme_js._arguments"]],
   ["Runs and results", "results", ["acme_js._run", "acme_js._report"]],
-  ["Futures", "executor", ["acme_js._executor"]],
+  ["Pools and futures", "executor", ["acme_js._pool", "acme_js._executor"]],
   ["Workers for several maps", "batch-systems", ["acme_js._clusters"]],
   ["Errors", "troubleshooting", ["acme_js._errors", "acme_js._node"]],
   ["JavaScript functions as Dask tasks", "dask", ["acme_js"]],

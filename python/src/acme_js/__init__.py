@@ -38,6 +38,7 @@ from acme_js._errors import AcmeError, MapError
 from acme_js._executor import Executor
 from acme_js._map import ParallelMap
 from acme_js._node import NodeError
+from acme_js._pool import Pool
 from acme_js._report import Report
 from acme_js._run import Results, Run, open_run
 
@@ -55,6 +56,7 @@ __all__ = [
     "NodeError",
     "PYTHON",
     "ParallelMap",
+    "Pool",
     "Report",
     "Results",
     "Run",
