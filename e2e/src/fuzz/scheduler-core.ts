@@ -70,6 +70,8 @@ const reads = new Set([
   "adaptive_target",
   "worker_sights",
   "longest_calls",
+  "serve_lines",
+  "open_line",
   "running_tasks",
   "workers_to_close",
   "get_metadata",

@@ -145,6 +145,10 @@ it("offers a Pool", { timeout: 900_000 }, (context) =>
   expectFrontTests(pythonFor(context), isSoak ? "test_pool" : "test_pool.Quick"),
 );
 
+it("brings output and log records of calls to the program", { timeout: 900_000 }, (context) =>
+  expectFrontTests(pythonFor(context), isSoak ? "test_lines" : "test_lines.Quick"),
+);
+
 it("shares locks, queues and memory with a pool's calls", { timeout: 900_000 }, (context) =>
   expectFrontTests(
     pythonFor(context),

@@ -57,6 +57,9 @@ export {
   type LineFrame,
   LineFrameReader,
   lineKinds,
+  type RelayedBytes,
+  readRelayed,
+  toRelayed,
 } from "./line-frames.js";
 export {
   callsOfKey,

@@ -6,14 +6,18 @@
 export interface LineRequest {
   /** Whether all that the process prints goes to the program. */
   readonly output: boolean;
-  /** Identifies the `acme serve` process of the program, which adds it. */
+  /** The destinations of the program's log handlers by logger. If absent, no records are sent. */
+  readonly handlers?: Readonly<Record<string, readonly string[]>> | undefined;
+  /** Whether the processes are a pool's, which last as long as the map and may take their time to exit. */
+  readonly isPool?: boolean | undefined;
+  /** Identifies the map's `MapLines`. `acme serve` adds this and `isPool`. */
   readonly hub?: string | undefined;
 }
 
 export const lineKinds = Object.freeze({
   /** In both directions. Towards the process, the data begin with the round as a float64, or with −1. */
   message: 1,
-  /** The first and the last frame from a process. */
+  /** The first and the last frame from a process. `open` is echoed. A slot gets `end` if the line is lost. */
   open: 2,
   end: 3,
   stdout: 4,
@@ -24,6 +28,8 @@ export const lineKinds = Object.freeze({
   sync: 7,
   /** One byte, the number of a signal for the process's group. */
   signal: 8,
+  /** Tells a slot that the map has no further calls. */
+  close: 9,
 });
 
 export interface LineFrame {
@@ -111,3 +117,28 @@ function concat(first: Uint8Array, second: Uint8Array): Uint8Array {
   both.set(second, first.length);
   return both;
 }
+
+/** A message on a connection through the scheduler: the next bytes of a line's frames, or null after the last. */
+export type RelayedBytes = readonly [line: number, bytes: Uint8Array | null];
+
+/** Long frames are cut, so that other lines need not wait for them. */
+const relayedBytes = 2 ** 20;
+
+/** Returns the messages that carry frames of one line. */
+export function toRelayed(frames: readonly LineFrame[]): RelayedBytes[] {
+  const messages: RelayedBytes[] = [];
+  for (const piece of encodeLineFrames(frames)) {
+    for (let at = 0; at < piece.length; at += relayedBytes)
+      messages.push([(frames[0] as LineFrame).line, piece.subarray(at, at + relayedBytes)]);
+  }
+  return messages;
+}
+
+/** Skips messages of any other form. */
+export const readRelayed = (messages: readonly unknown[]): RelayedBytes[] =>
+  messages.filter(
+    (one): one is RelayedBytes =>
+      Array.isArray(one) &&
+      typeof one[0] === "number" &&
+      (one[1] === null || one[1] instanceof Uint8Array),
+  );

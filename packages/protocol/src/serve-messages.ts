@@ -223,6 +223,8 @@ export type ServeRequest = {
   readonly env?: Readonly<Record<string, string | null>> | undefined;
   /** The command line for the calls of maps, with the script's name first. */
   readonly argv?: readonly string[] | undefined;
+  /** Present if the log records of a map's calls are wanted. */
+  readonly handlers?: LineRequest["handlers"];
 } & (
   | ({ readonly op: "place" } & PlaceRequest)
   | ({ readonly op: "arrange" } & ArrangeRequest)

@@ -22,6 +22,8 @@ export const pythonLimits = Object.freeze({
   lineRestMs: 1,
   /** Processes are held up while this much of their lines waits for the program. */
   lineQueueBytes: 4 * MiB,
+  /** The pause before the lines of a map are connected to its scheduler again. */
+  lineRetryMs: 100,
   /** Output without a line break is held back for this long, and up to this size. */
   unfinishedLineMs: 50,
   unfinishedLineBytes: 16 * MiB,

@@ -8,6 +8,8 @@ import struct
 
 KIND_SHIFT = 56
 HEAD = struct.Struct("<Q")
+# A smaller message goes into the buffer in one piece, from which a write can be resumed.
+WHOLE_BYTES = 4000
 
 
 class Wire:
@@ -21,11 +23,13 @@ class Wire:
         self._lock = _thread.RLock()
         self._is_writing = False
         self._unsent = []
+        # Whether an exception from a signal handler has left half a message.
+        self._is_cut = False
         self._pid = os.getpid()
 
     def read(self):
         """The kind and the bytes of the next message; None: there are no more."""
-        head = self.requests.read(8)
+        head = b"" if self._is_cut else self.requests.read(8)
         if len(head) < 8:
             return None
         kind, size = divmod(HEAD.unpack(head)[0], 1 << KIND_SHIFT)
@@ -64,14 +68,18 @@ class Wire:
         for part in parts:
             size += len(part) if type(part) is bytes else memoryview(part).nbytes
         with self._lock:
-            self._unsent.append((HEAD.pack(kind << KIND_SHIFT | size), *parts))
+            parts = (HEAD.pack(kind << KIND_SHIFT | size), *parts)
+            self._unsent.append([b"".join(parts)] if size < WHOLE_BYTES else parts)
             # A signal handler or a finalizer may log in the middle of a write.
-            if self._is_writing:
+            if self._is_writing or self._is_cut:
                 return
             self._is_writing = True
             try:
                 while self._unsent:
-                    self.answers.writelines(self._unsent.pop(0))
+                    parts = self._unsent.pop(0)
+                    self._is_cut = len(parts) > 1
+                    self.answers.writelines(parts)
+                    self._is_cut = False
                     self.answers.flush()
             finally:
                 self._is_writing = False

@@ -12,6 +12,16 @@ export interface ClusterAccess {
   readonly security?: { readonly [pem in "ca" | "cert" | "key"]?: string | undefined } | undefined;
 }
 
+/** The part of a `Connection` that a task needs. */
+export interface SchedulerChannel {
+  readonly closed: Promise<unknown>;
+  readonly writableLength: number;
+  send(message: object): void;
+  drained(): Promise<void>;
+  onMessages(callback: (messages: unknown[]) => void): void;
+  close(): Promise<unknown>;
+}
+
 /** A slot that runs in the thread of its map. It is the same object for all tasks of its executor. */
 export interface SharedThreadSlot {
   /** Takes the place of `process.env`, for the processes that the slot starts. */
@@ -68,6 +78,10 @@ export interface RunningTask {
    */
   hold?(): () => void;
   cluster(): Promise<ClusterAccess>;
+  /** A small number from 1 that no other slot of the cluster has. */
+  slotNumber?(): Promise<number>;
+  /** Opens a connection, which may outlive the task. */
+  connectToScheduler?(): Promise<SchedulerChannel>;
   /** Aborts this run by throwing, so that the scheduler assigns the task again. */
   reschedule?(): never;
   /** Aborts this run by throwing, so that a new executor runs the task. This counts as no attempt or crash. */

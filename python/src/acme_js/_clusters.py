@@ -17,6 +17,7 @@ from acme_js._errors import warn
 from acme_js._options import camel_case, refuse_unknown
 from acme_js._serve import _pool
 from acme_js._serve._connection import Connection
+from acme_js._serve._nesting import refuse_during_import
 
 #: The remaining positional parameters of ACME's functions, in order.
 _WAITING = ("n_workers_startup", "timeout", "interactive", "interactive_wait", "start_client")
@@ -174,6 +175,7 @@ def _by_name(
 
 def _set_up(site: str, given: dict[str, Any]) -> Cluster:
     options = {camel_case(name): value for name, value in given.items() if value is not None}
+    refuse_during_import()
     connection = Connection()
     try:
         with Display() as display:

@@ -67,7 +67,8 @@ export class GrowingMaps {
   /** Closes a map to further calls. The map that owns the shared cluster stays open until `end`. */
   finish({ map: id }: Request<"finish">): void {
     const { map } = this.#maps.get(id) ?? {};
-    if (map !== undefined && !this.#cluster.isOwner(map)) map.finish();
+    if (map !== undefined && this.#cluster.isOwner(map)) map.dismissProcesses();
+    else map?.finish();
   }
 
   /** Resolves when all calls have ended, and the maps' jobs are cancelled. */

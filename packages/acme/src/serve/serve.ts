@@ -45,6 +45,12 @@ interface ServeOptions {
   readonly signal: AbortSignal;
 }
 
+type MapRequest = Pick<ServeRequest, "op" | "handlers"> & {
+  readonly options: object;
+  readonly map?: PickledMap;
+  readonly detach?: boolean;
+};
+
 /** Runs the server. Resolves after it has cancelled its maps and stopped its workers and jobs. */
 export async function serve(options: ServeOptions): Promise<void> {
   const { fd, version, signal } = options;
@@ -125,7 +131,7 @@ class Session {
       case "place":
         return this.#place(request);
       case "grow":
-        return this.growingMaps.grow(this.#addressed(request), signal);
+        return this.growingMaps.grow(this.#withLines(request), signal);
       case "endMaps":
         return this.growingMaps.end();
       case "isLocal":
@@ -146,11 +152,11 @@ class Session {
       case "detach":
       case "plan":
         // Large results in memory are files in the folder, which Python may not have read yet.
-        return startMap(this.#addressed(request), this.#answers, signal).finally(
+        return startMap(this.#withLines(request), this.#answers, signal).finally(
           () => request.options.output === "memory" || this.release(),
         );
       case "resume":
-        return resumeMap(request, this.#answers, signal);
+        return resumeMap(this.#withLines(request), this.#answers, signal);
       case "setup":
         return raceWithAbort(setUpCluster(request), signal);
       case "describe":
@@ -175,8 +181,20 @@ class Session {
     }
   }
 
-  #addressed<Request extends { readonly map: PickledMap }>(request: Request): Request {
-    return { ...request, map: this.#lines?.addressed(request.map) ?? request.map };
+  /** Moves the wish for lines into the options, since the map's description may be stored. */
+  #withLines<Request extends MapRequest>(request: Request): Request {
+    const { op, handlers, map, options, detach }: MapRequest = request;
+    const { line, ...pickled } = map?.pickled ?? { line: undefined };
+    const isPool = op === "grow";
+    const isWanted = op !== "detach" && op !== "plan" && !detach && (isPool || line || handlers);
+    const lines = isWanted
+      ? this.#lines?.forMap({ output: false, ...line, handlers, isPool })
+      : undefined;
+    return {
+      ...request,
+      map: map && { ...map, pickled },
+      options: { ...options, lines },
+    };
   }
 
   /** Creates the folder in which Python stores a map's pickled function and arguments. */

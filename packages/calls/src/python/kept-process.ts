@@ -15,7 +15,7 @@ import { ProcessReads } from "../observe/process-reads.js";
 import { parseRecords } from "../observe/record-file.js";
 import { UserFiles } from "../observe/user-files.js";
 import type { ObservedFiles } from "../task-context.js";
-import { anyCode, callMemoryBytes, type PythonSpec } from "./python-spec.js";
+import { anyCode, callMemoryBytes, lineOf, type PythonSpec } from "./python-spec.js";
 
 /**
  * Takes a process from one map to the next: `beginMap`, then `unload` when the map ends, and `reset` before the
@@ -76,7 +76,8 @@ export class KeptProcess {
     if (gap !== undefined && this.#spec.reuse !== anyCode)
       return `not all its files were observed (${gap})`;
     // Finalizers run now, and get as long as they would at the exit.
-    const timer = setTimeout(() => this.#python.kill(), this.#graceMs);
+    const isPatient = lineOf(this.#spec)?.isPool === true;
+    const timer = isPatient ? undefined : setTimeout(() => this.#python.kill(), this.#graceMs);
     const reason = await this.#awaitAnswer(this.#python.unload(), this.#spec);
     clearTimeout(timer);
     return reason ?? this.#memoryBlocker(this.#spec);

@@ -105,6 +105,7 @@ async function takeOver(spec: PythonSpec, context: ProgramContext, startMs: numb
   if (begunMaps.size > pythonProcessLimits.knownMaps)
     begunMaps.delete(begunMaps.values().next().value as string);
   for (const candidate of [...idle.values()]) {
+    if (candidate.isInPool && spec.reuse !== anyCode && !candidate.hasEndedMap) continue;
     if (!candidate.isIdle || !(isNewMap || candidate.hasEndedMap)) continue;
     if (!candidate.mayServe(spec) || context.needsNewProcess) {
       if (candidate.awaitsNextMap) await candidate.close();

@@ -1,4 +1,5 @@
 // Describes a map's Python function to a worker, and each of its calls to the Python process.
+import type { LineRequest } from "@acme/protocol";
 import { KeywordArguments, type ServedFunction } from "@acme/python";
 import { runningTask } from "@acme/runtime/task";
 import type { ProgramContext } from "../task-context.js";
@@ -63,6 +64,9 @@ export function callEnvironment(
 /** The installed modules that a function imports before any of its own code runs. */
 export const packagesOf = ({ served }: PythonSpec): readonly string[] =>
   ("pickled" in served && served.pickled?.packages) || [];
+
+export const lineOf = ({ served }: PythonSpec): LineRequest | undefined =>
+  "pickled" in served ? served.pickled?.line : undefined;
 
 /** The part of the worker's memory that a call may use; infinite outside of a worker. */
 export const callMemoryBytes = ({ slots = 1, memoryBytes = 0 }: PythonSpec): number =>

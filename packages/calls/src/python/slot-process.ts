@@ -13,9 +13,9 @@ import { pythonProcessLimits } from "../limits.js";
 import { ObservedStart } from "../observe/observed-start.js";
 import type { ProgramContext, RunningBatch } from "../task-context.js";
 import { KeptProcess, usesGpu } from "./kept-process.js";
-import { hubFor } from "./line-hubs.js";
+import { reachHub } from "./line-hubs.js";
 import { ProcessCalls } from "./process-calls.js";
-import { anyCode, type PythonSpec, packagesOf } from "./python-spec.js";
+import { anyCode, lineOf, type PythonSpec, packagesOf } from "./python-spec.js";
 
 export type ProcessCallback<T> = (process: SlotProcess, context: ProgramContext) => Promise<T>;
 
@@ -50,6 +50,8 @@ export class SlotProcess {
   #isImporting = false;
   #isReused = false;
   #isLoaded = false;
+  /** Set while the process belongs to a pool of the user's: `over` once that has no further calls. */
+  #membership: "active" | "over" | undefined;
   #ended: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
 
@@ -91,7 +93,7 @@ export class SlotProcess {
   #holdExecutor(): void {
     // Allow two grace periods: one for the process, and one for any children that outlive it.
     this.#releaseExecutor = runningTask()?.beforeExecutorEnds?.(
-      (mayStay) => (mayStay ? this.#endMap() : this.close()),
+      (mayStay) => (mayStay ? this.#endMap() : this.close(false)),
       2 * this.#graceMs,
     );
   }
@@ -176,6 +178,11 @@ export class SlotProcess {
     return this.#calls.kept?.isUnloaded === true;
   }
 
+  /** Whether it keeps its state for a pool, however long that is idle. */
+  get isInPool(): boolean {
+    return this.#membership !== undefined;
+  }
+
   get awaitsNextMap(): boolean {
     return this.hasEndedMap || this.#spec.reuse === anyCode;
   }
@@ -223,7 +230,7 @@ export class SlotProcess {
 
   /** Unloads the map of an idle process, which then waits for the next map or else exits. */
   async #endMap(): Promise<void> {
-    if (!this.isIdle || this.#spec.reuse === anyCode) return this.#ended;
+    if (!this.isIdle || (this.#spec.reuse === anyCode && !this.isInPool)) return this.#ended;
     if (this.#calls.kept === undefined) return this.close();
     if (!this.hasEndedMap) this.#closeAfter(pythonProcessLimits.keptMs);
     const reason = await this.#calls.kept.unload();
@@ -285,15 +292,12 @@ export class SlotProcess {
         this.#calls.collectFiles(false),
       );
     this.#calls.kept?.beginMap(this.#spec);
-    const line = "pickled" in served ? served.pickled?.line : undefined;
-    if (line !== undefined)
-      this.#python.openLine({
-        hub: hubFor(line),
-        hasOutput: line.output,
-        isOutdatedIn: (round) => this.#calls.kept?.isOutdatedIn(round) === true,
-      });
+    const [slotNumber] = await Promise.all([runningTask()?.slotNumber?.(), this.#openLine()]);
     try {
-      await this.#python.load(served, reuse === anyCode ? reuse : this.#calls.kept && "same code");
+      await this.#python.load(
+        { ...served, slotNumber },
+        reuse === anyCode ? reuse : this.#calls.kept && "same code",
+      );
     } catch (error) {
       // An initializer or a module may work only once in a process.
       if (this.#isReused && !context.signal.aborted)
@@ -305,6 +309,34 @@ export class SlotProcess {
     this.#isLoaded = true;
     context.setUpMs = (context.setUpMs ?? 0) + performance.now() - this.#startMs;
     this.#calls.meter.stop(this.#python.usage);
+  }
+
+  async #openLine(): Promise<void> {
+    const line = lineOf(this.#spec);
+    this.#membership = line?.isPool ? "active" : undefined;
+    if (line?.hub === undefined) return;
+    // The program must learn of a death between two calls.
+    void this.#python.ended.then(() => void (this.isIdle && this.close()));
+    await this.#python.openLine({
+      hub: await reachHub(line.hub),
+      hasOutput: line.output,
+      isOutdatedIn: (round) => this.#calls.kept?.isOutdatedIn(round) === true,
+      onClose: () => {
+        if (!line.isPool) return void this.#python.endLine();
+        this.#membership = "over";
+        void this.#endMap();
+      },
+      onLost: () => {
+        void this.#python.endLine();
+        if (!line.isPool) return;
+        this.#membership = "over";
+        if (this.isIdle || this.#ended) return void this.close(false);
+        // Without its output and messages, the call is of no use. Others still store their results.
+        if (!line.output) return;
+        this.#context.write?.("acme: the connection to the program was lost\n");
+        void this.#group?.stop();
+      },
+    });
   }
 
   async #afterUse(signal: AbortSignal): Promise<void> {
@@ -350,6 +382,8 @@ export class SlotProcess {
     // Outside a worker, concurrent calls of one map have a process each, and only one is kept.
     void this.#thread.idle.get(this.#spec.id)?.close();
     this.#thread.idle.set(this.#spec.id, this);
+    if (this.#membership === "over") void this.#endMap();
+    if (this.isInPool) return;
     this.#timer = setTimeout(() => this.#expire(), pythonProcessLimits.idleMs).unref();
   }
 
@@ -381,20 +415,21 @@ export class SlotProcess {
     this.#thread.exits.set(id, ended);
   }
 
-  /** Lets the process exit normally, and kills it after the grace period. */
-  close(): Promise<void> {
+  /** Lets the process exit normally. Unless `isPatient`, kills it after the grace period. */
+  close(isPatient = this.isInPool): Promise<void> {
     this.#leavePool();
     // A spare has nothing to finish.
     if (this.#preparing !== undefined) this.#python.kill();
+    const kill = () => {
+      if (this.#python.hasEnded) return;
+      this.#context.write?.("acme: Python did not exit within the grace period and was killed\n");
+      this.#python.kill();
+    };
+    const timer = isPatient ? undefined : setTimeout(kill, this.#graceMs);
     return this.#terminate(async () => {
-      const timer = setTimeout(() => {
-        if (this.#python.hasEnded) return;
-        this.#context.write?.("acme: Python did not exit within the grace period and was killed\n");
-        this.#python.kill();
-      }, this.#graceMs);
+      if (isPatient) await this.#python.ended;
       await this.#group?.finish(this.#python.ended);
-      clearTimeout(timer);
-    });
+    }).finally(() => clearTimeout(timer));
   }
 
   /** Stops the process and its descendants. Repeated calls return the same promise. */

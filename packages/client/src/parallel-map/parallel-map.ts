@@ -438,7 +438,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     }
     const { options, requests } = split;
     const inputs = { ...snapshot, requests };
-    const { client, signal, onProgress, ...data } = options;
+    const { client, signal, onProgress, lines, ...data } = options;
     const { update, acceptChanges } = options.resume ?? {};
     // Cached, since each job size may request the estimate.
     let estimate: Promise<MapEstimate> | undefined;
@@ -451,7 +451,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
       note: resumed?.note,
       delayedStart: { hasCome: false },
       keepsJobOptions: resumed !== undefined && rawOptions.jobOptions === undefined,
-      options: { ...new Snapshot().take(data), client, signal, onProgress },
+      options: { ...new Snapshot().take(data), client, signal, onProgress, lines },
       estimateMemory: async () => {
         estimate ??= estimateMap({ ...this.#trialDefinition(data.python), inputs }, {});
         return (await estimate).memoryPerTask;

@@ -138,6 +138,10 @@ export class Session {
     return this.#address;
   }
 
+  get security(): SessionOptions["security"] {
+    return this.#options.security;
+  }
+
   get isConnected(): boolean {
     return this.#link !== undefined;
   }

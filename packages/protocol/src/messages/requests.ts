@@ -167,6 +167,9 @@ const schedulerRequests = {
   worker_sights: { version: optional(name) },
   /** acme only: returns the numbers of a map's calls that are among the longest-running tasks. */
   longest_calls: { map: name },
+  /** acme only: the connection then carries `RelayedBytes` of a map's lines, or of one of them. */
+  serve_lines: { hub: name },
+  open_line: { hub: name, line: count, worker: name },
   /** acme only: returns [[key, worker, elapsed milliseconds]] for the running tasks. */
   running_tasks: {},
   /**

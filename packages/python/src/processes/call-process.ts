@@ -180,14 +180,16 @@ export class CallProcess {
   }
 
   /** Gives the process a line to the program, for the function that it loads next. */
-  openLine(options: LineOptions): void {
+  async openLine(options: LineOptions): Promise<void> {
     this.#line = new ProcessLine(this.#child, options, this.#log);
+    await Promise.race([this.#line.opened, this.ended]);
   }
 
   /** Ends the line, if there is one. Call this once the process and its children have exited. */
   async endLine(): Promise<void> {
-    await this.#line?.end();
-    this.#line = undefined;
+    const line = this.#line;
+    await line?.end();
+    if (this.#line === line) this.#line = undefined;
   }
 
   /**
@@ -216,6 +218,7 @@ export class CallProcess {
       records: this.#records,
     };
     this.takesBatches = (await this.#request({ ...served, ...rules, op: "load" })) === true;
+    if (this.#line !== undefined) this.#line.isLoaded = true;
   }
 
   /**

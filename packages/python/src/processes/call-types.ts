@@ -26,6 +26,8 @@ export type ServedFunction = (PythonImport | ServedFile) &
       readonly args: readonly string[];
       readonly script?: string | undefined;
     };
+    /** The number that `multiprocessing` shows for the process. */
+    readonly slotNumber?: number | undefined;
     /** The dimensions of one result, if results are stacked. */
     readonly rank?: number | undefined;
   };

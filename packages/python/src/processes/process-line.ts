@@ -4,8 +4,9 @@
 import { randomInt } from "node:crypto";
 import { constants, openSync } from "node:fs";
 import { Socket } from "node:net";
+import { constants as osConstants } from "node:os";
 import { type LineFrame, lineKinds } from "@acme/protocol";
-import { signalGroup } from "@acme/runtime";
+import { deferred, signalGroup } from "@acme/runtime";
 import { pythonLimits } from "../limits.js";
 import type { PythonChild } from "./python-child.js";
 
@@ -14,17 +15,20 @@ export type LineSender = (frames: readonly LineFrame[]) => Promise<void> | undef
 
 /** Where the lines of one program meet. */
 export interface LineHub {
-  readonly id: string;
   /** @param receive - gets the program's frames for this line, until an `end` is sent */
   connect(line: number, receive: (frame: LineFrame) => void): LineSender;
 }
 
 /** Connects the line of a process to its surroundings. */
 export interface LineOptions {
-  readonly hub: Pick<LineHub, "connect">;
+  readonly hub: LineHub;
   readonly hasOutput: boolean;
   /** Whether the process may have cached a file that has changed before this round. */
   readonly isOutdatedIn: (round: number) => boolean;
+  /** Called when the map has no further calls. */
+  readonly onClose: () => void;
+  /** Called if the program can no longer be reached. */
+  readonly onLost: () => void;
 }
 
 const noData = new Uint8Array(0);
@@ -34,6 +38,11 @@ const newline = 10;
 const afterFullPoll = (then: () => void): void => void setImmediate(() => setImmediate(then));
 
 export class ProcessLine {
+  /** Until then SIGINT is dropped, since it would end the process or fail its initializer. */
+  isLoaded = false;
+  readonly #opened = deferred<void>();
+  /** Resolves once the program's hub knows the line, and so will wait for its end, or once the line is lost. */
+  readonly opened = this.#opened.promise;
   /** Random, since the processes of a program are on several machines. */
   readonly #id = randomInt(1, 2 ** 48);
   readonly #child: PythonChild;
@@ -66,7 +75,10 @@ export class ProcessLine {
 
   fromProcess(kind: number, data: Uint8Array): void {
     if (kind === lineKinds.open) this.#openPipes(Buffer.from(data).toString().split("\0"));
-    else {
+    else if (kind === lineKinds.record) {
+      // The process has waited until its earlier output was read.
+      this.#pass([{ kind, line: this.#id, data }]);
+    } else {
       this.#waiting.push({ kind, line: this.#id, data });
       this.#passSoon();
     }
@@ -84,7 +96,8 @@ export class ProcessLine {
         const end = { kind: lineKinds.end, line: this.#id, data: noData };
         this.#pass([...this.#waiting.splice(0), end]);
         this.#hasSentEnd = true;
-        resolve();
+        // A worker may exit as soon as this resolves.
+        resolve(this.#blocked);
       }),
     );
     return this.#ended;
@@ -99,8 +112,13 @@ export class ProcessLine {
       this.#child.writeToLine(kind, isOutdated ? noData : data.subarray(8));
     } else if (kind === lineKinds.sync) {
       this.#child.afterWrites(() => this.#afterDrain(() => this.fromProcess(kind, noData)));
-    } else if (kind === lineKinds.signal && this.#child.pid !== undefined) {
-      signalGroup(this.#child.pid, data[0] as number);
+    } else if (kind === lineKinds.signal) {
+      if (this.isLoaded || data[0] !== osConstants.signals.SIGINT)
+        signalGroup(this.#child.pid, data[0] as number);
+    } else if (kind === lineKinds.close) this.#options.onClose();
+    else {
+      this.#opened.resolve();
+      if (kind === lineKinds.end) this.#options.onLost();
     }
   }
 
@@ -114,6 +132,7 @@ export class ProcessLine {
         // The pipe is read until its last writer has closed it, which would otherwise get SIGPIPE.
         pipe.on("data", (bytes: Buffer) => {
           this.#log(bytes);
+          this.#outputs[1 - at]?.flush();
           this.#outputs[at]?.push(bytes);
         });
       }

@@ -20,6 +20,7 @@ from typing import Any
 
 from _acme.importing.places import Places
 from _acme.reusing.user_changes import call_after, is_called_by_package
+from _acme.serving.ending import exit_finalizers
 
 # The observer's hooks would take these lookups for the user's.
 _open, _listdir = inspect.unwrap(os.open), inspect.unwrap(os.listdir)
@@ -53,6 +54,8 @@ class Leftovers:
         """Describes something that only the exit of the process completes."""
         if self._has_exit_handler:
             return "your code has registered an atexit handler"
+        if any(map(_is_urgent, exit_finalizers())):
+            return "multiprocessing has a finalizer or a queue to finish at its exit"
         if any(one.is_alive() for one in self._threads):
             return "a thread that your code has started is still running"
         # multiprocessing's tracker holds no code, and stays after its pool has ended.
@@ -67,6 +70,12 @@ class Leftovers:
     def held_lock(self) -> str | None:
         """HDF5 locks a file even to read it, which would keep the user from rewriting it."""
         return next((f"{path} is locked" for path, info in _open_files() if "lock:" in info), None)
+
+
+def _is_urgent(finalizer: Any) -> bool:
+    """False for those that only remove a temporary folder or the name of a lock."""
+    name = getattr(finalizer._callback, "__qualname__", "")
+    return name not in ("_remove_temp_dir", "SemLock._cleanup")
 
 
 def _open_files() -> Iterator[tuple[str, str]]:

@@ -19,6 +19,19 @@ from typing import Any
 TERMINATED = 128 + signal.SIGTERM
 
 
+def exit_finalizers() -> list[Any]:
+    """Returns what ``multiprocessing`` runs at the exit, in its order."""
+    registry = getattr(sys.modules.get("multiprocessing.util"), "_finalizer_registry", {}).copy()
+    keys = sorted((key for key in registry if key[0] is not None), reverse=True)
+    return [registry[key] for key in keys]
+
+
+def users_finalizers() -> list[Any]:
+    """Leaves out those of queues and pools, which threads may still need."""
+    owners = {one: str(getattr(one._callback, "__module__", "")) for one in exit_finalizers()}
+    return [k for k, one in owners.items() if "multiprocessing" not in one and "loky" not in one]
+
+
 class Ending:
     """Handles SIGTERM. Create it before importing user code, which may set its own handler."""
 
@@ -32,6 +45,18 @@ class Ending:
         os.register_at_fork(
             before=self._block, after_in_parent=self._unblock, after_in_child=self._leave_child
         )
+
+    def begin(self) -> None:
+        """Precedes a normal exit. A worker of a standard pool runs its finalizers before it waits
+        for its threads, so one may be needed to end a thread.
+        """
+        self.has_begun = True
+        if any(not one.daemon for one in threading.enumerate()[1:]):
+            for finalizer in users_finalizers():
+                try:
+                    finalizer()
+                except Exception:
+                    sys.excepthook(*sys.exc_info())
 
     @property
     def has_users_handler(self) -> bool:

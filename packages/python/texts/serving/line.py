@@ -7,14 +7,21 @@ A map may ask for lines. A process then opens one before it loads the map, and h
 from __future__ import annotations
 
 import contextlib
+import fcntl
 import os
 import select
 import sys
+import termios
+import time
 from collections.abc import Callable
 from typing import Any
 
+from _acme.serving import interrupts
+
 #: The kinds of frames, as in ``line-frames.ts``.
 MESSAGE, OPEN, RECORD = 1, 2, 6
+#: How long a write waits for Node to read what has gone before it on another channel.
+TURN_SECONDS = 0.05
 
 current: Line | None = None
 
@@ -28,8 +35,20 @@ class Line:
         self.is_retiring = False
         #: Duplicates of stdout and stderr as they were before.
         self._originals: list[int] = []
+        #: For stdout, stderr and records: a descriptor, and the query for its unread bytes.
+        self._channels = {RECORD: (wire.answers.fileno(), termios.TIOCOUTQ)}
+        self._last_channel = 0
+        self.is_pool: bool = request["isPool"]
+        self._records: Any = None
+        if self.is_pool:
+            interrupts.limit_to_calls()
         if self.has_output:
             self._take_output()
+        if "handlers" in request:
+            from _acme.serving import records
+
+            self._records = records
+            records.begin(records.Forwarder(request["handlers"], self.has_output, self._log))
 
     def tell(self, *parts: Any) -> None:
         """Sends one message to the program. Any thread may call this."""
@@ -50,7 +69,31 @@ class Line:
     def flush(self) -> None:
         flush()
 
+    def turn_to(self, channel: int) -> None:
+        """Precedes a write to descriptor 1 or 2, or a ``RECORD``, and keeps them in order."""
+        last, self._last_channel = self._last_channel, channel
+        if last == channel or last not in self._channels:
+            return
+        deadline = time.perf_counter() + TURN_SECONDS
+        with contextlib.suppress(OSError):
+            while any(fcntl.ioctl(*self._channels[last], bytes(4))):
+                if time.perf_counter() > deadline:
+                    return
+                select.select((), (), (), TURN_SECONDS / 1000)
+
+    def _log(self, record: bytes) -> None:
+        self.turn_to(RECORD)
+        with interrupts.writing():
+            self._wire.send(RECORD, [record])
+
+    def stop_records(self) -> None:
+        if self._records is not None:
+            self._records.begin(None)
+
     def close(self) -> None:
+        self.stop_records()
+        if self.is_pool:
+            interrupts.end_limit()
         if self.has_output:
             flush()
             _buffer_lines(False)
@@ -84,11 +127,19 @@ class Line:
                 self._originals.append(os.dup(number))
                 os.dup2(pipe, number)
                 os.close(pipe)
+                self._channels[number] = number, termios.FIONREAD
 
 
 def begin(wire: Any, request: dict[str, Any] | None) -> None:
     global current
+    end()
     current = None if request is None else Line(wire, request)
+
+
+def prepare_exit() -> None:
+    """Only a pool waits for what its processes log at their end."""
+    if current is not None and not current.is_pool:
+        current.stop_records()
 
 
 def end() -> None:

@@ -49,6 +49,9 @@ class Printing:
         self._bytes_left = sys.maxsize
 
     def _write(self, stream: Any, write: Callable[[Any], int | None], data: Any) -> int | None:
+        if line.current is not None and line.current.has_output:
+            line.current.turn_to(1 if stream is self._streams[0] else 2)
+            return write(data)
         if self._is_buffering:
             if stream is not self._streams[0]:
                 # Keep the order, so that an error message follows what was printed before it.
@@ -57,7 +60,7 @@ class Printing:
             return write(data)
         count = write(data)
         self._bytes_left -= count or 0
-        if self._bytes_left < 0 and not (line.current and line.current.has_output):
+        if self._bytes_left < 0:
             self._start_buffering()
         return count
 

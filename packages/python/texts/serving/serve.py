@@ -35,7 +35,7 @@ from _acme.observing.reports import Reports
 from _acme.randomness import generators
 from _acme.randomness.streams import Streams
 from _acme.reusing.spare import Spare
-from _acme.serving import debugger, failures, line
+from _acme.serving import debugger, failures, identity, line
 from _acme.serving.answers import Answers
 from _acme.serving.ending import Ending
 from _acme.serving.warned import Warned
@@ -56,7 +56,8 @@ def serve(wire: Any) -> None:
         users_handler = ending.suspend_users_handler()
         request = wire.receive()
         if request is None:
-            ending.has_begun = True
+            ending.begin()
+            line.prepare_exit()
             return
         ending.restore(users_handler)
         head = json.loads(request[0])
@@ -125,6 +126,8 @@ class Calls:
         Returns whether output markers reach the worker, since a wrapper script may redirect them.
         """
         line.begin(self._wire, spec["pickled"]["line"] if spec["hasLine"] else None)
+        if "slotNumber" in spec:
+            identity.assume(spec["slotNumber"])
         self.is_attached = spec["isAttached"]
         if self.is_attached:
             debugger.attach()
@@ -156,6 +159,7 @@ class Calls:
 
     def unload(self, _: dict[str, Any]) -> str | None:
         """Drops the function. Returns why this process must end with its map, if it must."""
+        line.prepare_exit()
         if self.notebook is not None:
             self.notebook.close()
         self.warned.close()

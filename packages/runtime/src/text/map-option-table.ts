@@ -407,6 +407,7 @@ const withoutFlag = {
   inputAmbiguities: {},
   inputFiles: {},
   keepsJobs: {},
+  lines: {},
 } satisfies Group;
 
 /** The options that have a flag, by their section of `--help`. */

@@ -3,6 +3,10 @@
 const MiB = 2 ** 20;
 
 export const shellLimits = Object.freeze({
+  /** The lines of a map are held up while this much of them waits for its program. */
+  lineQueueBytes: 4 * 2 ** 20,
+  /** How long the lines of a worker outlast its stream, so that its processes can end. */
+  lineEndMs: 15_000,
   /** Unsent bytes on a connection above which a backlog is reported to the core. */
   backlogBytes: MiB,
   /** The send queue limit for a worker without a memory limit. Other workers use their memory limit. */

@@ -24,6 +24,7 @@ import {
 import { orElse } from "@acme/runtime/values";
 import type { Link, SchedulerEvent, UpdateGraph } from "../core/events.js";
 import { allowedDelayMs, type OutMessage } from "../core/outbox.js";
+import { SlotNumbers } from "../core/slot-numbers.js";
 import { shellLimits } from "./limits.js";
 import { withPickledException } from "./python-replies.js";
 
@@ -40,7 +41,7 @@ interface LinksOptions {
 
 /** The worker or client at the other end of a link. */
 export type Peer = (
-  | { kind: "worker"; address: string; memoryBytes: number }
+  | { kind: "worker"; address: string; memoryBytes: number; slotCount: number }
   | { kind: "client"; isPython: boolean }
 ) & {
   /** True if the peer accepts columnar messages. Dask's peers do not. */
@@ -60,6 +61,7 @@ export class Links {
   /** The latest link of each worker. */
   readonly #linkByWorker = new Map<string, Link>();
   readonly #options: LinksOptions;
+  readonly #slotNumbers = new SlotNumbers<Link>();
   #lastLink = 0;
 
   constructor(options: LinksOptions) {
@@ -70,6 +72,11 @@ export class Links {
   next(): Link {
     this.#lastLink += 1;
     return this.#lastLink;
+  }
+
+  /** Returns a number for each slot of a worker, which is free again once its link has closed. */
+  numberSlots(link: Link, count: number): readonly number[] {
+    return this.#slotNumbers.take(link, count);
   }
 
   /** Turns the connection into the stream of this link. */
@@ -139,6 +146,7 @@ export class Links {
 
   #onClosed(link: Link, peer: Peer, reason: string): void {
     if (!this.#openLinks.delete(link)) return;
+    this.#slotNumbers.release(link);
     if (peer.kind === "client") this.#options.post({ type: "client-gone", link, reason });
     else {
       this.#options.post({ type: "worker-gone", link, reason });

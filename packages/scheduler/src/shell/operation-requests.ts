@@ -36,6 +36,8 @@ export function operationHandlers(shell: ShellContext) {
     rebalance: passToCore,
     amm_handler: passToCore,
     log_event: passToCore,
+    serve_lines: (r, c) => void shell.lineRelay.serve(r.hub, c.takeOver()),
+    open_line: (r, c) => void shell.lineRelay.open(r, c.takeOver()),
     get_task_stream_index: passToCore,
     register_worker_plugin: (r, c) => addPlugin(shell, r, c),
     unregister_worker_plugin: (r, c) => dropPlugin(shell, r, c),

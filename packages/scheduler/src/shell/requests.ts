@@ -307,6 +307,7 @@ function registerWorker(
     address: registration.address,
     memoryBytes: registration.memory_limit || shellLimits.unlimitedWorkerQueueBytes,
     readsColumns: registration.extra.has("acme"),
+    slotCount: registration.extra.has("acme") ? registration.nthreads : 0,
   });
   shell.post({ type: "worker-registered", requestId, link, registration });
   return null;
@@ -345,7 +346,10 @@ function openAfterReply(
   const requestId = shell.replies.next();
   shell.replies.onReply(requestId, {
     resolve: (reply) => {
-      if (connection.isOpen) connection.send(reply as object);
+      const hasSlots = peer.kind === "worker" && peer.slotCount > 0;
+      const slots = hasSlots && { slot_numbers: shell.links.numberSlots(link, peer.slotCount) };
+      if (connection.isOpen)
+        connection.send(slots ? { ...(reply as object), ...slots } : (reply as object));
       shell.links.open(link, peer, connection);
     },
     reject: (error) => {

@@ -39,6 +39,7 @@ import { ScatterBuffer } from "./gather.js";
 import { type HttpServer, listenForHttp } from "./http-door.js";
 import { watchIdleness } from "./idle-watch.js";
 import { shellLimits } from "./limits.js";
+import { LineRelay } from "./line-relay.js";
 import { Links, unreachableReason } from "./links.js";
 import { type LogLevel, logCore, makeLogger } from "./log.js";
 import { StartingNannies, Uploads } from "./newcomers.js";
@@ -193,6 +194,7 @@ class RunningScheduler implements SchedulerServer {
   });
   readonly #feeds: Feeds;
   readonly #workerWatch: WorkerWatch;
+  readonly #lineRelay = new LineRelay();
   readonly #uploads = new Uploads();
   #http: HttpServer | undefined;
   #lastMeasuredMs = 0;
@@ -237,7 +239,10 @@ class RunningScheduler implements SchedulerServer {
         if (materialized != null) message.materialized = materialized;
       },
       pickleException: (fields) => this.#python?.exception(fields),
-      onPeerGone: (address) => this.#pool.forget(address),
+      onPeerGone: (address) => {
+        this.#pool.forget(address);
+        this.#lineRelay.forget(address);
+      },
     });
     this.#scatterBuffer = new ScatterBuffer(this.#pool, post);
     this.#pythonRequests = new PythonRequests(this.#python, post);
@@ -307,6 +312,7 @@ class RunningScheduler implements SchedulerServer {
       nannies: new StartingNannies(),
       workerWatch: this.#workerWatch,
       feeds: this.#feeds,
+      lineRelay: this.#lineRelay,
       recordings: new Recordings(() => {
         return fetchProfile({ state: this.#state, pool: this.#pool }, { start: Date.now() / 1000 });
       }),

@@ -12,6 +12,7 @@ import {
 } from "@acme/protocol";
 import type { CoreRequest, SchedulerEvent, SchedulerState, view } from "../core/index.js";
 import type { ScatterBuffer } from "./gather.js";
+import type { LineRelay } from "./line-relay.js";
 import type { Links } from "./links.js";
 import type { StartingNannies, Uploads } from "./newcomers.js";
 import type { PythonFunctions, PythonPickles } from "./python-side.js";
@@ -24,6 +25,7 @@ export interface ShellContext {
   /** Statistics on the core's steps. */
   readonly counters: TurnLoop<never, never>["counters"];
   readonly links: Links;
+  readonly lineRelay: LineRelay;
   readonly replies: ParkedReplies;
   readonly scattered: ScatterBuffer;
   readonly pool: RpcPool;

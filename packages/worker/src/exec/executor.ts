@@ -57,6 +57,7 @@ export interface ExecContext {
   readonly workerAddress: string;
   readonly logger: Logger | undefined;
   cluster(): ClusterContact;
+  numberInCluster(slot: SlotNumber): number;
   signal(): JobSignal | null;
   /** Reports that an executor needs up to `ms` to clean up. */
   cleansUp(ms: number): void;
@@ -337,7 +338,11 @@ export abstract class Executor {
         this.owner?.onReady(this);
         return;
       case "asks-cluster":
-        this.#writer.add({ type: "cluster", contact: this.context.cluster() });
+        this.#writer.add({
+          type: "cluster",
+          contact: this.context.cluster(),
+          slotNumber: this.context.numberInCluster(this.owner?.number ?? 0),
+        });
         this.flush();
         return;
       case "asks-signal":

@@ -49,6 +49,8 @@ export interface ExecutorsOptions {
   readonly workerAddress?: string | undefined;
   /** Returns the cluster's current address and credentials, whenever a task wants to connect. */
   readonly cluster?: (() => ClusterContact) | undefined;
+  /** Returns the numbers of the slots in the whole cluster. */
+  readonly slotNumbers?: (() => readonly number[]) | undefined;
   /** Returns the latest signal that the worker received. Called when a task with child processes ends. */
   readonly signal?: (() => JobSignal | null) | undefined;
   /** Called when a cancelled task needs this long to stop its programs. */
@@ -267,6 +269,7 @@ export class Executors {
       workerAddress: options.workerAddress ?? "",
       logger,
       cluster: options.cluster ?? (() => ({ address: "", security: undefined })),
+      numberInCluster: (slot) => options.slotNumbers?.()[slot] ?? slot + 1,
       signal: options.signal ?? (() => null),
       cleansUp: options.onCleanUp ?? (() => {}),
       retireWorker: options.onRetire ?? (() => {}),

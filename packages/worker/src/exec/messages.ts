@@ -102,7 +102,7 @@ export type Command =
   /** Tells the executor to stop the processes that it keeps between tasks. */
   | { type: "end-processes"; mayStay: boolean }
   /** The answer to `asks-cluster`. */
-  | { type: "cluster"; contact: ClusterContact }
+  | { type: "cluster"; contact: ClusterContact; slotNumber: number }
   /** The answer to `asks-signal`, with the worker's latest signal. */
   | { type: "signal"; signal: JobSignal | null };
 

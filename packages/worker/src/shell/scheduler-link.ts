@@ -73,6 +73,8 @@ export class SchedulerLink {
   #address = "";
   /** Whether the scheduler reads columnar messages. Dask's does not. */
   #hasColumns = false;
+  /** The numbers that the scheduler has given to the slots. Dask's gives none. */
+  slotNumbers: readonly number[] = [];
 
   constructor(options: SchedulerLinkOptions) {
     this.#options = options;
@@ -211,6 +213,7 @@ export class SchedulerLink {
   #open(connection: Connection, reply: WireMap): void {
     this.#link += 1;
     this.#hasColumns = connection.isAcmePeer;
+    this.slotNumbers = (reply.get("slot_numbers") as number[] | undefined) ?? [];
     const link = this.#link;
     const heartbeatS = reply.get("heartbeat-interval");
     const workers = reply.get("workers");

@@ -286,6 +286,7 @@ class RunningWorker implements WorkerServer {
       memoryLimitBytes: memoryLimitBytes ?? undefined,
       workerAddress: address,
       cluster: () => ({ address: this.#link.address, security: this.#options.security }),
+      slotNumbers: () => this.#link.slotNumbers,
       signal: () => this.#signal,
       onRetire: () => this.leave(Number.POSITIVE_INFINITY, "its job can take no further call"),
       onCleanUp: this.#hooks.onCleanUp,

@@ -27,6 +27,7 @@ from typing import IO, Any
 from acme_js._display import Display, with_log_as_text
 from acme_js._errors import AcmeError, MapError
 from acme_js._node import acme_command, inherited_variables
+from acme_js._serve import _records
 from acme_js._serve._lines import Lines
 
 PROTOCOL = 2
@@ -85,6 +86,8 @@ class Connection:
         #: The beginnings of long parts of results, by position and part.
         self._pieces: dict[tuple[int, int], bytearray] = {}
         self._requests = self._answered = 0
+        #: Whether the latest map has a run folder.
+        self._stores_results = False
         #: Held by the thread using the connection, so that a map's requests are not interleaved.
         self.in_use = threading.Lock()
         self.close = weakref.finalize(self, _end, process, self._answers, self._messages, ours)
@@ -102,8 +105,11 @@ class Connection:
         on_event: Callable[[Event], None] | None = None,
     ) -> Any:
         """Sends a request and returns its result. A KeyboardInterrupt also cancels the work."""
+        wants_records = _handlers_for(request) is not None
         try:
             self.begin()
+            if wants_records:
+                self.lines.attach()
             answer = self._exchange(request, display, on_event)
         except BaseException as cause:
             with contextlib.suppress(AcmeError):
@@ -112,6 +118,9 @@ class Connection:
             if isinstance(cause, KeyboardInterrupt):
                 cause.__traceback__ = None
             raise
+        finally:
+            if wants_records:
+                self.lines.detach()
         error = answer.get("error")
         if error is None:
             return answer["result"]
@@ -134,6 +143,10 @@ class Connection:
     def send(self, request: dict[str, Any]) -> int:
         """Sends a request without waiting for its answer, and returns its id."""
         self._requests += 1
+        if request["op"] in MAP_REQUESTS:
+            self._stores_results = request["options"].get("output") not in ("memory", "none")
+        if (handlers := _handlers_for(request)) is not None:
+            request = {**request, "handlers": handlers}
         self.tell({**request, **self._context(request["op"]), "id": self._requests})
         return self._requests
 
@@ -196,8 +209,12 @@ class Connection:
                 display.log(text)
         if data == b"":
             code = self._process.wait()
-            message = f"the acme process has ended unexpectedly ({code}); finished results are kept"
-            raise AcmeError(f"{message}: run the map again to resume it", "SERVE_ENDED")
+            message = f"the acme process has ended unexpectedly ({code})"
+            if self._stores_results:
+                message += "; finished results are kept: run the map again to resume it"
+            else:
+                message += ", perhaps for lack of memory: run the program again"
+            raise AcmeError(message, "SERVE_ENDED")
         return [event for event in events if event.get("event") not in ("progress", "bytes")]
 
     def _whole_lines(self, data: bytes) -> list[bytes]:
@@ -220,6 +237,14 @@ class Connection:
             if start := self._pieces.pop((position, number), bytearray()):
                 start += parts[number]
                 parts[number] = start
+
+
+def _handlers_for(request: dict[str, Any]) -> dict[str, list[str]] | None:
+    """Describes this program's log handlers, if they are to get the records of a map's calls."""
+    if request["op"] not in ("compute", "grow", "resume") or request.get("detach"):
+        return None
+    line = request.get("map", {}).get("pickled", {}).get("line", {})
+    return _records.handlers_for(line.get("output", False))
 
 
 def rows_in(event: Event) -> list[dict[str, Any]]:

@@ -1,8 +1,8 @@
 """The program's end of the "lines": byte channels to the Python processes that run its calls.
 
 All lines of a connection share one socket to ``acme serve``, which only relays their frames; see
-``line-frames.ts``. ``Lines`` writes out what the processes print, and passes their messages to a
-handler.
+``line-frames.ts``. ``Lines`` writes out what the processes print and log, and passes their messages
+to a handler.
 """
 
 from __future__ import annotations
@@ -16,6 +16,8 @@ import sys
 import threading
 from collections.abc import Callable
 from typing import Any, Protocol
+
+from acme_js._serve import _records
 
 #: The size of the data, the kind of the frame, and its line.
 HEAD = struct.Struct("<IBQ")
@@ -186,6 +188,8 @@ class Lines:
     def _handle(self, kind: int, line: int, data: bytes) -> None:
         if kind in (STDOUT, STDERR):
             self._print(kind, line, data)
+        elif kind == RECORD:
+            _guarded(_records.deliver, data)
         elif kind == OPEN:
             self._open[line] = {}
         elif kind == SYNC and line:
@@ -199,12 +203,8 @@ class Lines:
                 self._changed.notify_all()
 
     def _tell(self, method: str, argument: object) -> None:
-        try:
-            if (handler := self._handler) is not None:
-                getattr(handler, method)(argument)
-        except BaseException:
-            # Without this thread, the processes would wait forever.
-            sys.excepthook(*sys.exc_info())
+        if (handler := self._handler) is not None:
+            _guarded(getattr(handler, method), argument)
 
     def _print(self, kind: int, line: int, data: bytes) -> None:
         stream = sys.stdout if kind == STDOUT else sys.stderr
@@ -221,3 +221,12 @@ class Lines:
                 new = codecs.getincrementaldecoder("utf-8")("replace")
                 stream.write(self._open[line].setdefault(kind, new).decode(data))
             stream.flush()
+
+
+def _guarded(function: Callable[[Any], None], argument: object) -> None:
+    try:
+        function(argument)
+    except BaseException:
+        # Without the reading thread, the processes would wait forever.
+        with contextlib.suppress(Exception):
+            sys.excepthook(*sys.exc_info())

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 
 from acme_js._display import Display
 from acme_js._serve._connection import Connection, is_in_observed_call, surroundings
+from acme_js._serve._nesting import refuse_during_import
 
 #: The maximum number of processes kept after concurrent use.
 KEPT_MAX = 4
@@ -29,6 +30,8 @@ def borrowed(starts_workers: bool = False, only_reads: bool = False) -> Iterator
     replaced, so that the workers get the current one. In an observed call, ``only_reads`` gets a
     server of its own kind, whose files are not observed.
     """
+    if starts_workers:
+        refuse_during_import()
     records_reads = only_reads and is_in_observed_call()
     connection = _take_idle(records_reads)
     while connection and starts_workers and connection.surroundings != surroundings():

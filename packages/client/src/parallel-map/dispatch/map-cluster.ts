@@ -45,7 +45,7 @@ import { commandSpec } from "../../command/command.js";
 import { ArgumentError } from "../../errors.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { wrapForTeam } from "../../mpi/pack-for-team.js";
-import { getPickled, getPythonInfo } from "../../python/python-function.js";
+import { getPythonInfo } from "../../python/python-function.js";
 import type { TaskOptions } from "../../task-options.js";
 import { mapCoreLimits } from "../core/limits.js";
 import type {
@@ -250,7 +250,7 @@ function continuesCalls({ options, isHere }: MapDefinition, isOnDask: boolean): 
 }
 
 function buildContextRules(
-  { fn, options, isHere }: MapDefinition,
+  { options, isHere }: MapDefinition,
   folder: ResultLocation | undefined,
   name: string,
 ): ContextRules {
@@ -261,7 +261,7 @@ function buildContextRules(
     outputDir: folder?.paths.folder ?? (outputDir ? givenFolder(outputDir) : null),
     logs: folder?.paths.logs ?? null,
     logPacks: folder && getLogPacks(folder.job, folder.paths.logs),
-    isShown: !isHere && verbose === true && progress !== false && !getPickled(fn)?.line?.output,
+    isShown: !isHere && verbose === true && progress !== false && !options.lines?.request.output,
     gracePeriodMs: options.gracePeriodMs,
   };
 }

@@ -153,8 +153,11 @@ export function buildPythonSpec(
   const info = getPythonInfo(fn) as PythonFunctionInfo;
   const modules = sources ?? currentSources(fn);
   const { args, script } = program ?? programArguments();
+  const source = functionWithPackage(info, cwd);
+  const pickled = "pickled" in source ? source.pickled : undefined;
   const served = {
-    ...functionWithPackage(info, cwd),
+    ...source,
+    ...(pickled && options.lines && { pickled: { ...pickled, line: options.lines.request } }),
     texts: decodeSources(modules),
     commandLine: { args, script },
     form: getPickled(fn) && options.output === "memory" ? "bytes" : resultForm(options),

@@ -19,6 +19,7 @@ import { computeOptionNames, mapOptions, spellingFor } from "@acme/runtime/text"
 import { isPlainObject } from "@acme/runtime/values";
 import type { Client } from "../../client.js";
 import { isClient } from "../../current-client.js";
+import type { MapLines } from "../../python/served-lines.js";
 import type { TaskOptions } from "../../task-options.js";
 import type { MapRules, RetryRules } from "../core/state.js";
 import type { MapFailure } from "../errors/map-errors.js";
@@ -174,6 +175,8 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
   readonly observe?: boolean | undefined;
   /** @internal Whether the map's batch jobs stay for the next map with this option, until `endKeptJobs`. */
   readonly keepsJobs?: boolean | undefined;
+  /** @internal Present if the map's Python processes have lines to the user's program. */
+  readonly lines?: MapLines | undefined;
   /** @internal Warnings from when `acme map` read the inputs. They are stored with the run. */
   readonly inputWarnings?: readonly string[] | undefined;
   /** @internal What `acme map` found ambiguous in the inputs. It stops any map that does not only resume. */

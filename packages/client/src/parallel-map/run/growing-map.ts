@@ -47,11 +47,13 @@ export class GrowingMap implements Growth {
   #session: RunSession | undefined;
   #stored: StoredCalls | undefined;
   #count = 0;
+  readonly #lines: MapDefinition["options"]["lines"];
 
   constructor(definition: MapDefinition, source: GrowingSource, parts: GrowingMapParts) {
     this.#source = source;
     this.#parts = parts;
     const { options } = definition;
+    this.#lines = options.lines;
     const signal = AbortSignal.any([this.#failure.signal, options.signal ?? []].flat());
     const adapted = { ...definition, options: { ...options, signal } };
     const run = new MapRun<unknown, Output>(adapted, this);
@@ -68,6 +70,11 @@ export class GrowingMap implements Growth {
     this.#submissions = this.#submissions
       .then(() => this.#answerOrEnqueue(calls))
       .catch((error: unknown) => this.#failure.abort(error));
+  }
+
+  /** Lets the map's processes end if it has no calls, although the map stays open. */
+  dismissProcesses(): void {
+    void this.#submissions.then(() => this.#ids.size === 0 && this.#lines?.close());
   }
 
   /** Says that no further call will come. */

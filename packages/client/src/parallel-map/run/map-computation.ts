@@ -293,7 +293,9 @@ export class MapComputation {
     let end: MapEnd | undefined;
     let closeError: DeferredError;
     try {
-      end = await calls.run(client, stopOrLost);
+      const { lines } = this.definition.options;
+      const runCalls = () => calls.run(client, stopOrLost);
+      end = await (lines && client ? lines.during(client, stopOrLost, runCalls) : runCalls());
     } finally {
       this.report.end(end ?? "failed");
       await reporter?.end();

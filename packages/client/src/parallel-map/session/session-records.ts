@@ -96,8 +96,8 @@ export class ProvenanceWriter {
   /** @param after - the file gets its final name only once this promise has resolved */
   async write(progress: SessionProgress, after?: Promise<unknown>): Promise<void> {
     const { map, run, files } = this.#setup;
-    const { client, signal, attributes, inputWarnings, inputAmbiguities, inputFiles, ...options } =
-      map.options;
+    const { client, signal, lines, ...data } = map.options;
+    const { attributes, inputWarnings, inputAmbiguities, inputFiles, ...options } = data;
     const start = { ...this.#setup.start, git: this.#git };
     const session = { ...progress, start, options, accepted: files.record.accepted };
     await writeProvenance(run.storedRun, session, after);

@@ -105,6 +105,7 @@ export class TaskRunner {
   /** Callbacks waiting for the cluster's contact details. */
   #contactWaiters: ((contact: ClusterContact) => void)[] = [];
   #contact: ClusterContact | undefined;
+  #slotNumber = 1;
   #draining = false;
   /** Whether the executor is unusable and must start no more executions. */
   #isUnusable = false;
@@ -179,6 +180,7 @@ export class TaskRunner {
         this.#running.controller?.abort();
         return;
       case "cluster":
+        this.#slotNumber = command.slotNumber;
         // Keep the old object if it is equal, because TLS contexts are cached by object identity.
         if (!isDeepStrictEqual(command.contact, this.#contact)) this.#contact = command.contact;
         for (const resolve of this.#contactWaiters.splice(0))
@@ -400,11 +402,12 @@ export class TaskRunner {
           this.#openResourceCount -= 1;
         };
       },
-      cluster: () =>
-        new Promise((resolve) => {
-          if (this.#contactWaiters.push(resolve) === 1)
-            this.#port.sendReports({ type: "asks-cluster" });
-        }),
+      cluster: () => this.#askCluster(),
+      slotNumber: () => this.#askCluster().then(() => this.#slotNumber),
+      connectToScheduler: async () => {
+        const { address, security } = await this.#askCluster();
+        return (await import("@acme/comm")).connect(address, { security });
+      },
       replaceExecutor(reason) {
         execution.outdatedReason = reason;
         throw new RescheduleError(`this task needs a new executor: ${reason}`);
@@ -415,6 +418,13 @@ export class TaskRunner {
         );
       },
     };
+  }
+
+  #askCluster(): Promise<ClusterContact> {
+    return new Promise((resolve) => {
+      if (this.#contactWaiters.push(resolve) === 1)
+        this.#port.sendReports({ type: "asks-cluster" });
+    });
   }
 
   async #endProcesses(mayStay: boolean): Promise<void> {
