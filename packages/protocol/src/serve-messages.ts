@@ -72,6 +72,8 @@ export interface PickledFunction {
   readonly seeds?: Readonly<Record<string, readonly [root: string, isStated: boolean]>> | undefined;
   /** Present if each process has a line to the kernel. */
   readonly line?: LineRequest | undefined;
+  /** Present if the calls are the leases of a live pool, for `lease.py`. */
+  readonly pool?: Readonly<Record<string, string | number | boolean>> | undefined;
   /** The kernel's warning filters, as `warned.py` writes them. They decide which warnings calls show. */
   readonly warningFilters?: readonly (readonly (string | number)[])[] | undefined;
 }

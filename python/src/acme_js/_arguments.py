@@ -21,6 +21,7 @@ from collections.abc import (
     MutableMapping,
     MutableSequence,
     MutableSet,
+    Sequence,
 )
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -30,6 +31,9 @@ from acme_js._errors import with_short_traceback
 
 #: The name and the values of one level of a pandas index.
 IndexLevel = tuple[str, list[Any]]
+
+#: The positional arguments and the keywords of one call of a pool.
+Row = tuple[Sequence[Any], dict[str, Any]]
 
 #: Makes a marker again, from what its lists hold now.
 Again = Callable[[], Any] | None

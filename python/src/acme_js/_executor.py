@@ -1,7 +1,7 @@
 """Defines ``Executor``, a ``concurrent.futures.Executor`` whose calls run on acme's workers.
 
-This file has the standard library's interface and its behaviour at exit. It turns submissions into
-``Calls``, and ``_futures/_growing_maps.py`` runs them and stores their results.
+This file has the standard library's interface and its behaviour at exit. With ``output_dir``,
+``_futures/_growing_maps.py`` runs the calls and stores their results. Else ``_live/_pool.py`` does.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ import functools
 import itertools
 import os
 import re
+import signal
 import sys
 import threading
 import time
@@ -21,13 +22,14 @@ from collections.abc import Callable, Iterable, Iterator, Sequence, Sized
 from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from acme_js._arguments import Calls, Column, positional_names
+from acme_js._arguments import Row
 from acme_js._display import Display
 from acme_js._errors import AcmeError
 from acme_js._options import checked_for_series
 
 if TYPE_CHECKING:
     from acme_js._futures._growing_maps import GrowingMaps
+    from acme_js._live._pool import LivePool
 
 T = TypeVar("T")
 
@@ -42,7 +44,9 @@ _NOT_OPTIONS = "on_error single_file write_pickle cleanup_payload needs makes".s
 #: The types of values that cannot change.
 _FIXED = (type(None), bool, int, float, complex, str, bytes)
 
-_unfinished: weakref.WeakSet[GrowingMaps] = weakref.WeakSet()
+_GAP = getattr(functools, "Placeholder", object())
+
+_unfinished: weakref.WeakSet[GrowingMaps | LivePool] = weakref.WeakSet()
 
 
 class Executor(concurrent.futures.Executor):
@@ -57,6 +61,12 @@ class Executor(concurrent.futures.Executor):
     ----------
     max_workers:
         The most calls that run at once, each on a worker of its own.
+    mp_context:
+        Has no effect, since workers are neither forked nor spawned by ``multiprocessing``.
+    initializer, initargs:
+        A function that runs once in each process, and its arguments.
+    max_tasks_per_child:
+        How many calls a process makes before it is replaced.
     **options:
         Options of a map, such as ``n_workers``, ``partition``, ``mem_per_call`` and ``retries``.
         With ``output_dir``, results are stored, and calls that the folder has do not run again.
@@ -65,9 +75,25 @@ class Executor(concurrent.futures.Executor):
     size: int
     """``n_workers``, or else this machine's cores. dynesty submits so many calls at once."""
 
-    def __init__(self, max_workers: int | None = None, **options: Any) -> None:
-        from acme_js._futures._growing_maps import GrowingMaps
-
+    def __init__(
+        self,
+        max_workers: int | None = None,
+        mp_context: Any = None,
+        initializer: Callable[..., object] | None = None,
+        initargs: Iterable[Any] = (),
+        *,
+        max_tasks_per_child: int | None = None,
+        **options: Any,
+    ) -> None:
+        if initializer is not None and not callable(initializer):
+            raise TypeError(f"initializer must be a callable, and not {initializer!r}")
+        if max_tasks_per_child is not None:
+            if not isinstance(max_tasks_per_child, int):
+                raise TypeError("max_tasks_per_child must be an integer")
+            if max_tasks_per_child <= 0:
+                raise ValueError("max_tasks_per_child must be >= 1")
+            options["calls_per_process"] = max_tasks_per_child
+        options.update(initializer=initializer, initargs=initargs)
         if max_workers is not None:
             if max_workers <= 0:
                 raise ValueError("max_workers must be greater than 0")
@@ -75,12 +101,11 @@ class Executor(concurrent.futures.Executor):
                 raise TypeError("max_workers and n_workers contradict each other: leave one out")
             options.setdefault("parallelism", max_workers)
         options = checked_for_series(options, "Executor", _NOT_OPTIONS)
-        # A search makes many small calls, and a file for each would exhaust a quota.
-        stored = {"pack": True} if options.get("output_dir") else {}
-        display = Display(shows_progress=False)
-        self._maps = GrowingMaps({"verbose": False, **stored, **options}, display)
+        self._maps = _runner({"verbose": False, **options})
         workers = options.get("n_workers")
         self.size = workers if isinstance(workers, int) else os.cpu_count() or 1
+        # Dask, adaptive and others read this of a standard executor.
+        self._max_workers = self.size
         self._is_shut_down = False
         self._lock = threading.RLock()
         _unfinished.add(self._maps)
@@ -107,8 +132,9 @@ class Executor(concurrent.futures.Executor):
     ) -> Iterator[T]:
         """Like the built-in ``map``, with the calls on workers. It is quicker than ``submit``.
 
-        ``chunksize`` has no effect, since short calls are grouped anyway. With ``buffersize``, at
-        most so many calls are submitted whose results have not been taken.
+        Short calls are grouped anyway, so ``chunksize`` only says how many count as one task for
+        ``max_tasks_per_child``. With ``buffersize``, at most so many calls are submitted whose
+        results have not been taken.
 
         >>> list(executor.map(abs, [-1, -2]))  # doctest: +SKIP
         [1, 2]
@@ -124,7 +150,7 @@ class Executor(concurrent.futures.Executor):
         first = itertools.islice(rows, buffersize)
         futures = collections.deque(self._submit_rows(fn, [], {}))
         for batch in _batches(first, not all(isinstance(one, Sized) for one in iterables)):
-            futures += self._submit_rows(fn, batch, {})
+            futures += self._submit_rows(fn, batch, {}, chunksize)
         executor = weakref.ref(self)
 
         def submit_next() -> None:
@@ -142,7 +168,8 @@ class Executor(concurrent.futures.Executor):
             self._is_shut_down = True
         if cancel_futures:
             self._maps.cancel_waiting()
-        if not wait:
+        # A callback would wait for its own end.
+        if not wait or self._maps.is_own_thread():
             self._close_later()
             return
         try:
@@ -152,13 +179,33 @@ class Executor(concurrent.futures.Executor):
             self._maps.close()
             raise
 
+    def terminate_workers(self) -> None:
+        """Shuts down at once: cancels the waiting calls, and sends SIGTERM to the running ones.
+
+        >>> executor.terminate_workers()  # doctest: +SKIP
+        """
+        self.shutdown(wait=False, cancel_futures=True)
+        self._maps.stop()
+
+    def kill_workers(self) -> None:
+        """Like :meth:`Executor.terminate_workers`, but with SIGKILL.
+
+        >>> executor.kill_workers()  # doctest: +SKIP
+        """
+        self.terminate_workers()
+        self._maps.server.signal(signal.SIGKILL)
+
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         if kind is not None and issubclass(kind, KeyboardInterrupt):
             self._maps.stop()
         self.shutdown()
 
     def _submit_rows(
-        self, fn: Callable[..., Any], rows: Sequence[Sequence[Any]], keywords: dict[str, Any]
+        self,
+        fn: Callable[..., Any],
+        rows: Sequence[Sequence[Any]],
+        keywords: dict[str, Any],
+        chunksize: int = 1,
     ) -> list[Future[Any]]:
         with self._lock:
             if self._is_shut_down:
@@ -166,15 +213,27 @@ class Executor(concurrent.futures.Executor):
             if _is_exiting:
                 raise RuntimeError("cannot schedule new futures after interpreter shutdown")
             try:
-                return self._maps.submit(*_calls_of(fn, rows, keywords)) if rows else []
+                return self._maps.submit(*_unwrapped(fn, rows, keywords), chunksize) if rows else []
             except (concurrent.futures.BrokenExecutor, AcmeError):
                 raise
             except Exception as error:
                 if len(rows) > 1:
-                    return [self._submit_rows(fn, [row], keywords)[0] for row in rows]
+                    return [self._submit_rows(fn, [row], keywords, chunksize)[0] for row in rows]
                 failed: Future[Any] = Future()
                 failed.set_exception(error)
                 return [failed]
+
+
+def _runner(options: dict[str, Any]) -> GrowingMaps | LivePool:
+    display = Display(shows_progress=False)
+    if options.get("output_dir"):
+        from acme_js._futures._growing_maps import GrowingMaps
+
+        # A search makes many small calls, and a file for each would exhaust a quota.
+        return GrowingMaps({"pack": True, **options}, display)
+    from acme_js._live._pool import LivePool
+
+    return LivePool(options, display)
 
 
 def _batches(rows: Iterator[Any], are_lazy: bool) -> Iterator[list[Any]]:
@@ -200,21 +259,17 @@ def _is_point(value: Any) -> bool:
     return is_array and value.nbytes <= POINT_BYTES and not value.dtype.hasobject
 
 
-def _calls_of(
+def _unwrapped(
     fn: Callable[..., Any], rows: Sequence[Sequence[Any]], keywords: dict[str, Any]
-) -> tuple[Callable[..., Any], str, Calls]:
+) -> tuple[Callable[..., Any], str, list[Row]]:
     """Returns the function, its name and its calls.
 
     The values of a ``partial`` become arguments, so that they identify the call.
     """
-    gap = getattr(functools, "Placeholder", object())
-    while type(fn) is functools.partial and not any(one is gap for one in fn.args):
+    while type(fn) is functools.partial and not any(one is _GAP for one in fn.args):
         rows, keywords = [(*fn.args, *row) for row in rows], {**fn.keywords, **keywords}
         fn = fn.func
-    positional = positional_names(fn, len(rows[0]), keywords.keys())
-    columns = dict(zip(positional, map(Column, map(list, zip(*rows, strict=True))), strict=True))
-    columns.update({name: Column([one] * len(rows)) for name, one in keywords.items()})
-    return fn, _name_of(fn), Calls.of_columns(columns, positional, len(rows))
+    return fn, _name_of(fn), [(row, keywords) for row in rows]
 
 
 def _name_of(fn: Callable[..., Any]) -> str:
@@ -235,11 +290,12 @@ def _results(
             # No variable holds the future, so that a result is freed once it has been used.
             yield futures.popleft().result()
     finally:
-        for future in futures:
+        # The last are cancelled first, or a process might take the next one meanwhile.
+        for future in reversed(futures):
             future.cancel()
 
 
-def _close_in_thread(maps: GrowingMaps) -> None:
+def _close_in_thread(maps: GrowingMaps | LivePool) -> None:
     threading.Thread(target=maps.close, daemon=True).start()
 
 

@@ -89,19 +89,23 @@ class SharedGenerators:
 
     def take(self, folder: str | None, name: str) -> Children:
         """Advances the generators, except those that were only rewound to an earlier child."""
-        global _map_count
-        _map_count += self._earlier is None
         for _, generator, root, _ in self.split:
             if generators.digest_of(generator) == root:
                 now = generator, generators.state_of(generator)
                 before = _without_maps.get((id(generator), root), now)
                 generators.advance(generator)
                 _without_maps[id(generator), generators.digest_of(generator)] = before
-        self.globals.take()
+        self.count_map()
         children = Children(self.map_number, self._states, self.globals.seeds)
         if folder:
             _by_run[os.path.realpath(folder), name] = children
         return children
+
+    def count_map(self) -> None:
+        """Gives the next map other streams of the global generators, and of those in modules."""
+        global _map_count
+        _map_count += self._earlier is None
+        self.globals.take()
 
 
 def earlier_children(folder: str | None, name: str) -> Children | None:

@@ -114,8 +114,8 @@ class Quick(InFolder):
             pool.shutdown(wait=False, cancel_futures=True)
             Path("go").touch()
         self.assertEqual(states, (True, False, True))
-        self.assertEqual([one.cancelled() for one in others], [False] + [True] * 4)
-        self.assertEqual((first.result(), calls()), ("go", ["0"]))
+        self.assertEqual([one.cancelled() for one in others], [True] * 5)
+        self.assertEqual((first.result(), calls()), ("go", []))
 
     def test_stored_calls_are_found_in_any_order_and_equal_ones_stay_separate(self):
         def search(inputs, **options):

@@ -145,12 +145,15 @@ class _Layer(pickle.Unpickler):
         # A bound method in the memo would be a reference cycle, which keeps the arguments alive.
         return functools.partial(_load_code, self.codes) if found is marshal.loads else found
 
+    def objects(self) -> dict[int, Any]:
+        """What the pickle has made, by position."""
+        if self._objects is None:
+            self._objects = self.memo.copy()
+        return self._objects
+
     def persistent_load(self, reference: tuple[int, int]) -> Any:
         number, position = reference
-        layer = self._above[number]
-        if layer._objects is None:
-            layer._objects = layer.memo.copy()
-        return layer._objects[position]
+        return self._above[number].objects()[position]
 
 
 def _load_code(codes: list[types.CodeType], data: bytes) -> types.CodeType:
@@ -209,12 +212,11 @@ class Archive:
             self.entries.begin_call({})
             function = _Layer(self.entries, "function").value
             return function, {name: self._value(one, ()) for name, one in references.items()}
-        shared = self._begin_call(carried or {})
+        layers = self.layers(carried or {})
+        shared = layers[1]
         self.generators = shared.value.get("generators", ())
-        for _, generator, root, _ in self.generators:
-            if root is not None:
-                generators.start_stream(generator, root, generators.call_key(identity))
-        layers = [self._process, shared]
+        if self.generators:
+            generators.start_streams(self.generators, generators.call_key(identity))
         function, values = shared.value["function"], shared.value["arguments"]
         stored = {k: one for k, one in references.items() if one[0] == "#" and k not in values}
         if stored and (linked := linked_entry(stored)) in self.entries:
@@ -225,6 +227,16 @@ class Archive:
             for name in shared.value.get("order", references)
             if name in references
         }
+
+    def layers(self, carried: Mapping[str, Any], kept: Sequence[_Layer] = ()) -> list[_Layer]:
+        """Returns the layers above a call's values. Only those after ``kept`` are read."""
+        if kept:
+            self.entries.begin_call(carried)
+            self._add_sources()
+        layers = list(kept or [self._process, self._begin_call(carried)])
+        while carried and (name := added_entry(len(layers))) in self.entries:
+            layers.append(_Layer(self.entries, name, tuple(layers)))
+        return layers
 
     def _begin_call(self, carried: Mapping[str, Any]) -> _Layer:
         """Returns the layer ``shared`` for the next call, and gives ``__main__`` its variables."""
@@ -291,6 +303,11 @@ def _literal(text: str) -> Any:
     if simple is None:
         return ast.literal_eval(text)
     return int(text) if simple[1] else float(text) if simple[2] else simple[3]
+
+
+def added_entry(number: int) -> str:
+    """Returns the name of a layer that a live pool has added below ``shared``."""
+    return f"shared {number}"
 
 
 def linked_entry(references: Mapping[str, str]) -> str:

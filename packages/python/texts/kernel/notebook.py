@@ -68,8 +68,8 @@ class Function:
                 f"{self._name} was stored by Python {version}, whose bytecode {sys.executable} "
                 "cannot run: use that version, or run the map again from this one"
             )
-        self._archive = archive.Archive(self._spec)
-        entries = self._archive.entries
+        self.archive = archive.Archive(self._spec)
+        entries = self.archive.entries
         kernel = json.loads(entries.read("kernel")) if "kernel" in entries else {}
         self.cells, self._kernel_names = kernel.get("cells", {}), kernel.get("names", [])
         guard.begin(kernel.get("program"))
@@ -77,9 +77,9 @@ class Function:
             after_import(name, self._apply_settings)
         for name in {one.rpartition(".")[0] for one in self._spec.get("modules", ())} - {""}:
             after_import(name, self._offer_submodules)
-        self._archive.initialize(self._setting_up)
-        self._streams.initialized = self._archive.variables
-        self._archive.load({})
+        self.archive.initialize(self._setting_up)
+        self._streams.initialized = self.archive.variables
+        self.archive.load({})
         # Reapply the kernel's settings, since importing user modules may have changed them. Skip
         # this if there is an initializer, whose changes take precedence.
         if "the initializer" not in self._spec["parts"]:
@@ -101,9 +101,9 @@ class Function:
     def call(self, references: Mapping[str, str]) -> Any:
         function = source.Function(None, {"name": self._name})
         try:
-            function._found, keywords = self._archive.load(references, self._carried)
-            if self._archive.generators:
-                self._streams.add_copies(self._archive.generators)
+            function._found, keywords = self.archive.load(references, self._carried)
+            if self.archive.generators:
+                self._streams.add_copies(self.archive.generators)
             pools.current_call = self._spec, dict(references), self._carried
             args = [keywords.pop(name) for name in (self._carried or self._spec)["positional"]]
             with guard.watching:
@@ -115,6 +115,17 @@ class Function:
             raise
         self._versions.check()
         self.settings.add_result(value)
+        return value
+
+    def invoke(
+        self, found: Any, args: list[Any], keywords: dict[str, Any], carried: dict[str, Any]
+    ) -> Any:
+        """Makes a call of a live pool, whose layers are loaded."""
+        function = source.Function(None, {"name": getattr(found, "__name__", self._name)})
+        function._found = found
+        pools.current_call = self._spec, {}, carried
+        value = function.call(*args, **keywords)
+        self._versions.check()
         return value
 
     def advice(self, error: BaseException) -> list[str]:
@@ -143,7 +154,7 @@ class Function:
         return []
 
     def _apply_settings(self, module: Any) -> None:
-        values = pickle.loads(self._archive.entries.read(f"settings of {module.__name__}"))
+        values = pickle.loads(self.archive.entries.read(f"settings of {module.__name__}"))
         settings.LIBRARIES[module.__name__].apply(module, values)
 
     def _offer_submodules(self, package: Any) -> None:

@@ -40,6 +40,9 @@ class Library:
             if self.is_loaded and os.fstat(self._appending).st_ino == self._inode:
                 os.write(self._appending, records.joined([record]).encode())
 
+    def has_news(self) -> bool:
+        return self.is_loaded and self._file.has_grown()
+
     def take(self) -> str:
         """Returns the records since the last time."""
         self.written_bytes = 0

@@ -71,6 +71,12 @@ class AppendedFile:
         #: How many zeros the last ``take`` has written.
         self.erased_bytes = 0
 
+    def has_grown(self) -> bool:
+        try:
+            return os.fstat(self._descriptor).st_size != self._offset
+        except OSError:
+            return True
+
     def take(self, size: int, is_damaged: bool = False) -> tuple[bytes, bool]:
         """Returns the new records of the file, which has this size, and whether any were lost.
 

@@ -47,6 +47,10 @@ class Reports:
         if counts_writes:
             self._children_before = resource.getrusage(resource.RUSAGE_CHILDREN)
 
+    def has_news(self) -> bool:
+        """Whether the next report may have files."""
+        return self._library.has_news() or self._observer.has_news()
+
     def take(self, has_result: bool) -> dict[str, Any]:
         """Returns the report of the activity since the last one, omitting what is empty."""
         self._observer.variables.end_call()

@@ -18,6 +18,7 @@ a list of "steps": ``Call`` objects that fill it in while it is unpickled.
 from __future__ import annotations
 
 import builtins
+import contextvars
 import copyreg
 import functools
 import hashlib
@@ -37,6 +38,10 @@ from _acme.pickling import definitions, lost_state
 
 #: ctypes reads these members when a class is created.
 _CTYPES_LAYOUT = ("_type_", "_length_", "_fields_", "_pack_", "_align_", "_layout_", "_anonymous_")
+
+#: While it is set, it returns the reduce tuple of a definition that the reader has already.
+references: contextvars.ContextVar[Callable[[Any], Any] | None]
+references = contextvars.ContextVar("references", default=None)
 
 
 class Call:
@@ -129,6 +134,8 @@ class Pickler(cloudpickle.Pickler):
             if issubclass(kind, types.ModuleType):
                 return importlib.import_module, (value.__name__,)
             return super().reducer_override(value)
+        if (refer := references.get()) and (reference := refer(value)):
+            return reference
         if kind is types.FunctionType:
             return self._function(value)
         if kind is definitions.CACHED_FUNCTION:

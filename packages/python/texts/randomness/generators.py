@@ -11,7 +11,7 @@ from __future__ import annotations
 import hashlib
 import json
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 #: The module of each class. Subclasses may keep further state, and are not known.
@@ -101,6 +101,13 @@ def call_key(references: Mapping[str, str]) -> str:
 
 def seed_of(root: str, key: str) -> int:
     return int(digest([root, key]), 16)
+
+
+def start_streams(parents: Iterable[tuple[Any, ...]], key: str) -> None:
+    """Seeds those that can be split among generators in the form of ``Parent``."""
+    for _, generator, root, _ in parents:
+        if root is not None:
+            start_stream(generator, root, key)
 
 
 def start_stream(generator: Any, root: str, key: str) -> None:

@@ -77,6 +77,12 @@ class Streams:
         if self._key is not None and not self._is_importing:
             modules.around_import(name, self._begin_import)
 
+    def add_names(self, names: Iterable[str]) -> None:
+        """Takes the names in code that has come after the function, as in a live pool."""
+        if self._is_on and not self._names.issuperset(names):
+            self._names.update(names)
+            self._adopt()
+
     def begin_call(self, key: Callable[[], str]) -> None:
         if self._globals is not None:
             self._key = key = _once(key)

@@ -10,13 +10,12 @@ import json
 import math
 import os
 import struct
-import sys
 import time
 from collections.abc import Callable
 from typing import Any
 
 from _acme.serving import debugger, line
-from _acme.serving.ending import TERMINATED, Ending
+from _acme.serving.ending import Ending
 from _acme.serving.failures import OWN_FILES
 from _acme.serving.printing import Printing
 from _acme.serving.usage import Usage
@@ -24,9 +23,6 @@ from _acme.storing import held
 
 #: The call's time, the process's CPU time, its peak and present memory, and whether it is the last.
 NUMBERS = struct.Struct("<4d?")
-#: A result that a signal may have cut short waits for this share of its time, at most this long.
-SIGNAL_WAIT_SHARE = 0.05
-SIGNAL_WAIT_SECONDS = 0.5
 
 Details = dict[str, Any]
 
@@ -39,7 +35,6 @@ class Answers:
         self._pickles = held.Pickles()
         self._holder = held.Holder(wire)
         self._printing = Printing()
-        self._pid = os.getpid()
         self._usage = Usage()
         #: The last short pickle, and the sizes of its large buffers. A repeat of it is not sent.
         self._last_body = b""
@@ -116,9 +111,7 @@ class Answers:
         calls.seconds, is_last = 0, False
         try:
             value = step()
-            if self._usage.poll_children() or self._ending.has_users_handler:
-                # A signal to the whole job can reach the call or its children before the worker.
-                time.sleep(min(calls.seconds * SIGNAL_WAIT_SHARE, SIGNAL_WAIT_SECONDS))
+            self._ending.await_signal(calls.seconds, self._usage.poll_children())
             result = self._pickles.of(value)
             if calls.streams and (states := calls.streams.draws.take()):
                 details["copiedStates"] = states
@@ -132,12 +125,7 @@ class Answers:
         line.flush()
         if line.current is not None and line.current.is_retiring:
             details["isRetiring"] = is_last = True
-        if os.getpid() != self._pid:
-            # The function forked, and this is the child returning from it.
-            os._exit(0)
-        if self._ending.has_begun:
-            # Discard the outcome of a call that was interrupted by SIGTERM.
-            sys.exit(TERMINATED)
+        self._ending.confirm_outcome()
         return details, result, is_last
 
     def _failure(self, error: BaseException, details: Details) -> tuple[held.Pickled, bool]:
@@ -151,6 +139,6 @@ class Answers:
         shown = debugger.quit_error(error, calls.is_attached) if has_quit else error
         body = json.dumps(calls.failure(shown)).encode()
         may_debug = calls.is_attached and not has_quit and not self._ending.has_begun
-        if may_debug and os.getpid() == self._pid:
+        if may_debug and os.getpid() == self._ending.pid:
             debugger.post_mortem(error, OWN_FILES)
         return held.Pickled(body, [], []), lacks_memory or is_due_to_reuse

@@ -13,10 +13,14 @@ import os
 import signal
 import sys
 import threading
+import time
 from typing import Any
 
 #: The exit code after SIGTERM, as a shell reports it.
 TERMINATED = 128 + signal.SIGTERM
+#: A result that a signal may have cut short waits for this share of its time, at most this long.
+SIGNAL_WAIT_SHARE = 0.05
+SIGNAL_WAIT_SECONDS = 0.5
 
 
 def exit_finalizers() -> list[Any]:
@@ -37,6 +41,7 @@ class Ending:
 
     def __init__(self) -> None:
         self.has_begun = False
+        self.pid = os.getpid()
         self._forking = threading.local()
         signal.signal(signal.SIGTERM, self._on_signal)
         # Ignore SIGTERM in the last exit handler. Python removes its signal handlers before it
@@ -58,9 +63,19 @@ class Ending:
                 except Exception:
                     sys.excepthook(*sys.exc_info())
 
-    @property
-    def has_users_handler(self) -> bool:
-        return self._handler() not in (signal.SIG_DFL, self._on_signal)
+    def await_signal(self, seconds: float, has_child_ended: bool) -> None:
+        """A signal to the whole job can reach a call or its children before the worker."""
+        if has_child_ended or self._handler() not in (signal.SIG_DFL, self._on_signal):
+            time.sleep(min(seconds * SIGNAL_WAIT_SHARE, SIGNAL_WAIT_SECONDS))
+
+    def confirm_outcome(self) -> None:
+        """Exits after a call whose outcome must not be sent."""
+        if os.getpid() != self.pid:
+            # The function forked, and this is the child returning from it.
+            os._exit(0)
+        if self.has_begun:
+            # The call was interrupted by SIGTERM.
+            sys.exit(TERMINATED)
 
     def _handler(self) -> object:
         """Avoids signal.getsignal, whose enum conversion is too slow to run for every call."""

@@ -50,7 +50,7 @@ def serve(wire: Any) -> None:
     options: dict[str, Any] = {"c_stack": False} if sys.version_info >= (3, 14) else {}
     faulthandler.enable(**options)
     ending = Ending()
-    calls = Calls(wire)
+    calls = Calls(wire, ending)
     answers = Answers(wire, calls, ending)
     while True:
         users_handler = ending.suspend_users_handler()
@@ -73,8 +73,8 @@ class Calls:
     name of a request, or ``batch`` for the request ``call``.
     """
 
-    def __init__(self, wire: Any) -> None:
-        self._wire = wire
+    def __init__(self, wire: Any, ending: Ending) -> None:
+        self._wire, self.ending = wire, ending
         self.reports: Any = None
         self.streams: Any = None
         self.warned: Any = None
@@ -83,6 +83,8 @@ class Calls:
         self._function: Any = None
         #: The function, if it comes from a notebook.
         self.notebook: Any = None
+        #: Set if the calls of the map are the leases of a live pool.
+        self._pool: Any = None
         self.is_attached = False
         #: Whether the worker lets this process write the large arrays of the current batch.
         self.holds_arrays = False
@@ -106,7 +108,7 @@ class Calls:
         if self._observer is None:
             self._library = native.Library(spec.get("records"))
             project, has_library = modules.project_of(spec), self._library.is_loaded
-            self._variables, self._observer = pools.share(self._finder, project, has_library)
+            self.variables, self._observer = pools.share(self._finder, project, has_library)
         # Unset Jupyter's inline Matplotlib backend, which needs a notebook to draw in.
         if "pickled" in spec and "backend_inline" in os.environ.get("MPLBACKEND", ""):
             del os.environ["MPLBACKEND"]
@@ -162,9 +164,11 @@ class Calls:
         line.prepare_exit()
         if self.notebook is not None:
             self.notebook.close()
+        if self._pool is not None:
+            self._pool.close()
         self.warned.close()
         self.streams.close()
-        self._function = self.notebook = self.streams = self.warned = None
+        self._function = self.notebook = self.streams = self.warned = self._pool = None
         self._pickles = []
         reason: str | None = self.reuse.unload(self.reports.modules)
         if reason is None:
@@ -203,6 +207,10 @@ class Calls:
             unused = set(sys.modules) if has_served else self._observer.startup_modules
             self.notebook = notebook.Function(spec, self.streams, setting_up, unused)
             stored = pickled.Results(results, spec).stored
+            if rules := spec["pickled"].get("pool"):
+                from _acme.pooling.lease import PoolCalls
+
+                self._pool = PoolCalls(weakref.proxy(self), rules)
         else:
             stored = results.stored
         self._function = self.notebook or source.Function(None, spec)
@@ -236,7 +244,7 @@ class Calls:
         return steps
 
     def _call(self, head: dict[str, Any], pickles: list[Sequence[bytes]]) -> Any:
-        self._variables.publish(head["environment"])
+        self.variables.publish(head["environment"])
         # Unpickle for each call, so that modifying an argument does not affect other calls.
         values = [pickle.loads(one[0], buffers=map(bytearray, one[1:])) for one in pickles]
         names = head["keywords"]
@@ -244,13 +252,16 @@ class Calls:
         if self.notebook is not None:
             self.notebook.begin_call(values[0], head["repeat"])
         self.reports.begin(self._counts_writes)
-        self._return_to_folder()
+        self.return_to_folder()
         keywords = dict(zip(names, values[count:]))
         start = time.perf_counter()
         try:
-            self.streams.begin_call(lambda: self._key(head, pickles, values))
             self.warned.begin_call()
-            value = self._function.call(*values[:count], **keywords)
+            if self._pool is not None:
+                value = self._pool.lease(values[0], head["environment"])
+            else:
+                self.streams.begin_call(lambda: self._key(head, pickles, values))
+                value = self._function.call(*values[:count], **keywords)
         finally:
             self.seconds = time.perf_counter() - start
             self.warned.end_call()
@@ -262,7 +273,7 @@ class Calls:
             self.reuse.repeats.confirm()
         return self._stored(value, self._form)
 
-    def _return_to_folder(self) -> None:
+    def return_to_folder(self) -> None:
         """Undoes a call's change of the working directory. Asking is cheaper than changing."""
         try:
             if os.getcwd() == self._folder:

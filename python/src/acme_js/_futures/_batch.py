@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import functools
 import hashlib
+import itertools
 import json
 import os
 import pickle
@@ -29,6 +30,8 @@ from acme_js._pickling._objects import PickledMap
 
 #: The entries of an archive that a process reads once. All calls of a growing map have the same.
 _OF_PROCESS = ("process", "settings of ")
+#: The most random generators that a pool remembers as used.
+GENERATORS_MAX = 1000
 
 
 class PickledCall(NamedTuple):
@@ -122,6 +125,9 @@ class Batch:
         has_initializer = INITIALIZER in self.pickled.code_parts
         return hashlib.sha256(self.archive.entries["process"] * has_initializer).hexdigest()
 
+    def _names(self) -> list[str]:
+        return self.pickled.found.names()
+
     def _context(self) -> str:
         """A digest of all that a map gives its processes besides functions and arguments."""
         found = self.pickled.found
@@ -129,19 +135,14 @@ class Batch:
         for name, data in self.archive.entries.items():
             digest.update(data if name.startswith(_OF_PROCESS) else b"")
         own = sorted(found.modules & found.users_modules.files.keys())
-        state: list[Any] = [own, own and found.names(), found.users_modules.search_path]
+        state: list[Any] = [own, own and self._names(), found.users_modules.search_path]
         state += [self.pickled.other_parts(), sorted(found.writable_files)]
         state += [os.getcwd(), sys.argv, vars(os.environ)["_data"]]
         digest.update(repr(state).encode(errors="replace"))
         return digest.hexdigest()
 
-    def call(
-        self, at: int, origin: Origin, variant: Variant | None, sent_bytes: int
-    ) -> PickledCall:
-        """``sent_bytes`` is the size from which a layer goes into a file instead of being sent.
-
-        ``variant`` is None if the call is not stored.
-        """
+    def call(self, at: int, origin: Origin, variant: Variant, sent_bytes: int) -> PickledCall:
+        """``sent_bytes`` is the size from which a layer goes into a file instead of being sent."""
         references = {
             name: values[0 if self.calls.columns[name].is_shared else at]
             for name, values in self.pickled.references.items()
@@ -152,14 +153,11 @@ class Batch:
         entries: dict[str, bytes] = {}
         files: list[str] = []
         for layer in filter(self.archive.entries.__contains__, layers):
-            if layer not in self._carried:
-                self._carried[layer] = self._bundled(*self._entries_of([layer]), sent_bytes)
-            entries.update(self._carried[layer][0])
-            files += self._carried[layer][1]
+            own_entries, own_files = self.carried(layer, sent_bytes)
+            entries.update(own_entries)
+            files += own_files
         if self.archive.entries["sources"] != origin.sources:
             entries["sources"] = self.archive.entries["sources"]
-        if not variant:
-            return PickledCall("", {}, references, entries, files)
         # The suffix of a fingerprint says only where the value is stored.
         values = [one.partition("/")[0] if one[0] == "#" else one for one in references.values()]
         order = [*self.calls.positional, "*", *self.calls.columns]
@@ -168,6 +166,12 @@ class Batch:
             labels["acme_function"] = f"{self.name} #{variant.tag}"
         identity = joined([variant.key, *values, *order])
         return PickledCall(identity, labels, references, entries, files, variant.variables)
+
+    def carried(self, layer: str, sent_bytes: int) -> tuple[dict[str, bytes], list[str]]:
+        """Returns the entries that a call carries for a layer, and the names of its files."""
+        if layer not in self._carried:
+            self._carried[layer] = self._bundled(*self._entries_of([layer]), sent_bytes)
+        return self._carried[layer]
 
     def _bundled(
         self, entries: dict[str, bytes], files: list[str], sent_bytes: int
@@ -216,6 +220,11 @@ class Batch:
 
     def origin(self) -> Origin:
         return Origin(self.archive.entries["sources"], self.stamps)
+
+
+def forget_oldest(entries: dict[int, Any], most: int) -> None:
+    for key in list(itertools.islice(entries, max(len(entries) - most, 0))):
+        del entries[key]
 
 
 def _stamp(path: str) -> tuple[int, int] | None:

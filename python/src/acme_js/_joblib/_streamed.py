@@ -1,7 +1,7 @@
 """Runs the calls of one joblib ``Parallel`` as they arrive, without storing their results.
 
-Start at ``StreamedCalls``. It reads a limited number of calls ahead, and submits them to maps that
-accept more calls while they run (see ``_futures/_growing_maps.py``).
+Start at ``StreamedCalls``. It reads a limited number of calls ahead, and submits them to a
+``LivePool``.
 """
 
 from __future__ import annotations
@@ -17,12 +17,13 @@ from typing import Any
 from acme_js._arguments import Calls
 from acme_js._display import Display, PartDisplay, SeriesDisplay
 from acme_js._errors import AcmeError, MapError
-from acme_js._futures._growing_maps import GrowingMaps
 from acme_js._joblib import _unfinished_fits
-from acme_js._joblib._calls import Callback, Item, map_of, refuse_writable_files
+from acme_js._joblib._calls import Callback, Item, map_of
 from acme_js._joblib._errors import for_joblib
 from acme_js._joblib._inputs import YieldedCalls
 from acme_js._joblib._parallel import ParallelCalls
+from acme_js._live._dispatcher import CrashError
+from acme_js._live._pool import LivePool
 
 #: Inputs are read ahead up to this many calls, or this many bytes once each job has two calls.
 AHEAD_CALLS, AHEAD_BYTES = 2000, 2**27
@@ -35,9 +36,9 @@ class IdleMaps:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._idle: tuple[dict[str, Any], GrowingMaps] | None = None
+        self._idle: tuple[dict[str, Any], LivePool] | None = None
 
-    def take(self, options: dict[str, Any], display: Display) -> GrowingMaps:
+    def take(self, options: dict[str, Any], display: Display) -> LivePool:
         """Returns the kept maps if they have the same options, and otherwise new ones."""
         idle = self.replace(None)
         # The arguments of an initializer may be arrays, which have no truth value.
@@ -45,14 +46,14 @@ class IdleMaps:
             return idle[1]
         if idle:
             idle[1].close()
-        return GrowingMaps(options, display, examine=refuse_writable_files, splits_generators=False)
+        return LivePool(options, display, keeps_state=False)
 
-    def replace(self, idle: tuple[dict[str, Any], GrowingMaps] | None) -> Any:
+    def replace(self, idle: tuple[dict[str, Any], LivePool] | None) -> Any:
         with self._lock:
             before, self._idle = self._idle, idle
         return before
 
-    def keep(self, idle: tuple[dict[str, Any], GrowingMaps] | None) -> None:
+    def keep(self, idle: tuple[dict[str, Any], LivePool] | None) -> None:
         """Keeps these maps, or none, and closes the maps that were kept before."""
         if before := self.replace(idle):
             before[1].close()
@@ -83,7 +84,7 @@ class StreamedCalls(ParallelCalls):
         self._open: dict[Future[Any], tuple[Callback, float]] = {}
         self._open_bytes = 0.0
         self._ended: queue.SimpleQueue[Future[Any] | None] = queue.SimpleQueue()
-        self._maps: GrowingMaps | None = None
+        self._maps: LivePool | None = None
         self._thread: threading.Thread | None = None
         self._progress = dict.fromkeys(("total", "done", "failed", "resumed"), 0)
 
@@ -147,7 +148,8 @@ class StreamedCalls(ParallelCalls):
         with self._inputs.finished() as items:
             function, columns = map_of(items, self._nested)
             calls = Calls(function, [columns], {}, len(items))
-            futures = self._maps.submit(function, function.__name__, calls)
+            rows = list(map(calls.arguments, range(len(items))))
+            futures = self._maps.submit(function, function.__name__, rows)
         self._inputs.close()
         self._inputs, self._callbacks = YieldedCalls(None, self._is_generated), []
         self._open_bytes += size
@@ -191,7 +193,7 @@ class StreamedCalls(ParallelCalls):
         error = future.exception()
         self._progress["failed" if error else "done"] += 1
         self._display.update(dict(self._progress))
-        if type(error) is AcmeError:
+        if isinstance(error, CrashError) or type(error) is AcmeError:
             failure = MapError(str(error))
             failure._first_error = {"code": error.code}
             error = for_joblib(failure, self._timeout)

@@ -7,6 +7,7 @@ their ``archive.py``, which describes the layers.
 
 from __future__ import annotations
 
+import copy
 import hashlib
 import importlib
 import io
@@ -93,7 +94,9 @@ class ArchiveWriter:
         whole.update(arguments=arguments, classes=classes, in_texts=surroundings.functions)
         # Listed here, a generator is found by workers however deep it is in an argument.
         lists = {"generators": generators, "order": list(columns)}
-        shared = _Layer(self, _after(state.links(), {**whole, **lists}), [process])
+        self._shared = _after(state.links(), {**whole, **lists})
+        shared = _Layer(self, self._shared, [process])
+        self.layers = [process, shared]
         self._archive.add("process", self._data_of(process))
         self._archive.add("shared", self._data_of(shared))
         self._add_values(own, references, [process, shared])
@@ -106,6 +109,25 @@ class ArchiveWriter:
         if not _sharing.current().is_stored:
             kernel["program"] = _sharing.current().address
         self._archive.add("kernel", json.dumps(kernel).encode())
+
+    def add_layer(self, name: str, above: list[_Layer]) -> _Layer:
+        """Writes the layer ``shared`` again, below those of an earlier archive of this program."""
+        layer = self.layer_of(self._shared, above, [])
+        self._archive.add(name, self._data_of(layer))
+        return layer
+
+    def layer_of(self, value: Any, above: list[_Layer], functions: list[Any]) -> _Layer:
+        """Pickles a value below these layers. ``functions`` in it have fingerprinted code."""
+        own = copy.copy(self)
+        own.stand_ins = dict(above[-1].stand_ins)
+        own.fingerprinted = self.fingerprinted.union(map(id, functions))
+        return _Layer(own, value, above)
+
+    def reducer(self) -> Callable[[Any], Any]:
+        """Returns the reducer for values that are pickled apart, where a view is a copy."""
+        own = copy.copy(self)
+        own.shared_ids = set()
+        return _Layer(own, None).reducer_override
 
     def _add_values(
         self, columns: dict[str, list[Any]], references: dict[str, list[str]], above: list[_Layer]

@@ -64,6 +64,10 @@ class PickledMap:
         return cls(function, name, calls, initializer) if is_outdated else pickled
 
     @property
+    def definition(self) -> MapDefinition:
+        return self._map.definition
+
+    @property
     def code_parts(self) -> dict[str, str]:
         return self._map.code_parts
 
@@ -218,8 +222,8 @@ class PickledMap:
     def write_to(self, archive: FolderArchive | MemoryArchive) -> None:
         function, _, calls, initializer = self._map.definition
         shared = [*self.generators.split, *self.generators.watched] if self.generators else []
-        writer = ArchiveWriter(self.found, archive, self.surroundings)
-        writer.write((function, initializer), calls, self._map.references, shared)
+        self.writer = ArchiveWriter(self.found, archive, self.surroundings)
+        self.writer.write((function, initializer), calls, self._map.references, shared)
 
 
 def _is_module_name(name: str) -> bool:

@@ -85,6 +85,8 @@ class SetUp:
         #: The labels of the steps in ``parts``, and of the set-up that cannot be repeated.
         self.counted: list[str] = []
         self.unsent: list[str] = []
+        #: The statements that may set up a library, whether or not they have run.
+        self._candidates: list[tuple[_Chain, ast.expr, _Maker, Event]] = []
         self.history = history = History(self._is_repeated)
         history.add_program()
         # Decide on all steps first, since fingerprinting one adds to the modules that are reached.
@@ -96,6 +98,12 @@ class SetUp:
             # The kernel's own attempt may have failed, and then been corrected.
             is_corrected = any(x.label == step.label and x.cell > step.cell for x in steps[at:])
             self._add(step, may_fail=initializer is not None or is_corrected)
+
+    def statements(self) -> Iterator[Event]:
+        """Yields the statements that are steps, or would be if they had run."""
+        for chain, expression, make, event in self._candidates:
+            if make(chain, expression, event) and chain.library in self._reach:
+                yield event
 
     def _add(self, step: _Step, may_fail: bool) -> None:
         function = step.variables is not None and _function_of(step)
@@ -131,6 +139,7 @@ class SetUp:
                     yield from self._steps_of_import(name, seen)
             for chain, expression, make in _candidates(event, imports):
                 role = _setters.rules.get().role_of(chain.dotted_name)
+                self._candidates += [(chain, expression, make, event)] if role else []
                 step = role and event.has_run() is not False and make(chain, expression, event)
                 # The reach comes last, since it may have to search all loaded packages.
                 if role and step and chain.library in self._reach:

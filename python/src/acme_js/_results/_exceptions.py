@@ -19,13 +19,13 @@ class _RemoteTraceback(Exception):
     """Shows where on the worker an exception was raised."""
 
 
-def exception_from(data: bytes) -> BaseException:
+def exception_from(data: bytes, values: Values | None = None) -> BaseException:
     """Returns the exception, with the worker's traceback as its cause."""
     sent = Sent(*pickle.loads(data))
     error, problems = None, []
     for one in filter(None, sent.pickles):
         try:
-            error = Values().of({"parts": [one]})
+            error = (values or Values()).of({"parts": [one]})
         except Exception as problem:
             problems.append(f"\nNot all of it could be unpickled here: {problem!r}")
         if isinstance(error, BaseException):
@@ -37,13 +37,13 @@ def exception_from(data: bytes) -> BaseException:
     return error
 
 
-def exception_in(encoded: str | None) -> BaseException | None:
+def exception_in(encoded: str | None, values: Values | None = None) -> BaseException | None:
     """Returns the exception that an event of ``acme serve`` carries. A crash leaves none."""
     data = binascii.a2b_base64(encoded or "")
     if not data.startswith(IN_FILE):
-        return exception_from(data) if data else None
+        return exception_from(data, values) if data else None
     with contextlib.suppress(OSError), handed_over(os.fsdecode(data[len(IN_FILE) :])) as file:
-        return exception_from(file.read())
+        return exception_from(file.read(), values)
     return None
 
 

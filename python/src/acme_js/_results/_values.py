@@ -14,7 +14,7 @@ import json
 import os
 import pickle
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import IO, Any
 
 import numpy
@@ -30,7 +30,13 @@ _PYTHON_TYPES = {kind.__name__: kind for kind in (bool, int, float, complex, str
 
 
 class Values:
-    """Decodes the results of one request, during which the notebook's classes cannot change."""
+    """Decodes the results of one request, during which the notebook's classes cannot change.
+
+    ``known`` finds the definitions to which the results of a live pool refer.
+    """
+
+    def __init__(self, known: Callable[[int, int], Any] | None = None) -> None:
+        self.known = known
 
     @functools.cached_property
     def fingerprints(self) -> Fingerprints:
@@ -121,6 +127,8 @@ class _Unpickler(pickle.Unpickler):
                 "them, open the run with trust=True",
                 "OTHER_USERS_RUN",
             )
+        if (module, name) == ("_acme.pooling.values", "known"):
+            return self._values.known
         found = super().find_class(module, name)
         if module.startswith("cloudpickle.") and name.startswith("_make_skeleton"):
             return lambda *args: self._own_class(_qualified_name(args), args[-2]) or found(*args)

@@ -56,9 +56,13 @@ class Channel:
             raise AcmeError(line["error"]["message"], line["error"]["code"])
         return number, line["result"]
 
+    def is_own_thread(self) -> bool:
+        """Whether this thread handles the events."""
+        return threading.current_thread() is self._passer
+
     def join(self) -> None:
         """Waits until all events have been handled."""
-        if threading.current_thread() is not self._passer:
+        if not self.is_own_thread():
             self._passer.join()
 
     def _read(self) -> None:

@@ -93,6 +93,9 @@ export class MapComputation {
       this.#rules = { ...mapRules(options), ...(isHere && localRules), hasRounds: !!growth };
       // Do not batch the calls of a batch script, since each may have to move to another job on its own.
       if (commandSpec(fn)?.script) this.#rules = { ...this.#rules, neverBatch: true };
+      // The calls of a growing map that stores nothing are leases, which must run side by side.
+      if (growth && this.storage.kind === undefined)
+        this.#rules = { ...this.#rules, neverBatch: true };
       if (this.storage.kind !== undefined) rejectTooManyCalls(inputs.count);
       // The submitting process has checked a detached map. A coordinator's job may have other variables.
       if (definition.coordinator === undefined)
