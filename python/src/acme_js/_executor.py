@@ -44,6 +44,7 @@ _NOT_OPTIONS = "on_error single_file write_pickle cleanup_payload needs makes".s
 #: The types of values that cannot change.
 _FIXED = (type(None), bool, int, float, complex, str, bytes)
 
+_NOT_IN_NAMES = re.compile(r"^_+|\W")
 _GAP = getattr(functools, "Placeholder", object())
 
 _unfinished: weakref.WeakSet[GrowingMaps | LivePool] = weakref.WeakSet()
@@ -242,11 +243,13 @@ def _batches(rows: Iterator[Any], are_lazy: bool) -> Iterator[list[Any]]:
     A generator may change a value after yielding it. Small arrays are therefore copied, and any
     other mutable value ends its batch, so that it is pickled at once.
     """
+    batch: list[Any]
+    while not are_lazy and (batch := list(itertools.islice(rows, BATCH_CALLS))):
+        yield batch
     batch = []
     for row in rows:
-        is_safe = not are_lazy or all(type(one) in _FIXED or _is_point(one) for one in row)
-        copies = are_lazy and is_safe
-        batch.append([one.copy("K") if copies and _is_point(one) else one for one in row])
+        is_safe = all(type(one) in _FIXED or _is_point(one) for one in row)
+        batch.append([one.copy("K") if is_safe and _is_point(one) else one for one in row])
         if len(batch) == BATCH_CALLS or not is_safe:
             yield batch
             batch = []
@@ -274,10 +277,12 @@ def _unwrapped(
 
 def _name_of(fn: Callable[..., Any]) -> str:
     """Names a callable. emcee and SciPy wrap the user's function in an object without a name."""
-    members = () if hasattr(fn, "__name__") else getattr(fn, "__dict__", {}).values()
-    wrapped = [one for one in members if isinstance(one, types.FunctionType)]
-    name = getattr(wrapped[0] if len(wrapped) == 1 else fn, "__name__", type(fn).__name__)
-    return re.sub(r"^_+|\W", "", str(name)) or "call"
+    name = getattr(fn, "__name__", None)
+    if name is None:
+        members = getattr(fn, "__dict__", {}).values()
+        wrapped = [one for one in members if isinstance(one, types.FunctionType)]
+        name = (wrapped[0] if len(wrapped) == 1 else type(fn)).__name__
+    return _NOT_IN_NAMES.sub("", str(name)) or "call"
 
 
 def _results(
@@ -286,7 +291,8 @@ def _results(
     try:
         while futures:
             submit_next()
-            futures[0].exception(None if end is None else end - time.monotonic())
+            if end is not None or not futures[0].done():
+                futures[0].exception(None if end is None else end - time.monotonic())
             # No variable holds the future, so that a result is freed once it has been used.
             yield futures.popleft().result()
     finally:

@@ -23,8 +23,6 @@ class Library(NamedTuple):
     apply: Callable[[Any, Values], object]
     #: The first format of ``acme_js`` whose calls got these settings.
     since: int = 2
-    #: Returns the dicts that hold the settings, if reading them takes longer than a short call.
-    stores: Callable[[Any], list[dict[str, Any]]] | None = None
 
 
 def _changed(values: Values, defaults: Values) -> Values:
@@ -63,13 +61,6 @@ def _read_pandas(pandas: Any) -> Values:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
         return _changed({name: pandas.get_option(name) for name in defaults}, defaults)
-
-
-def _pandas_stores(_: Any) -> list[dict[str, Any]]:
-    stores = [sys.modules["pandas._config.config"]._global_config]
-    for store in stores:
-        stores += [one for one in store.values() if type(one) is dict]
-    return stores
 
 
 def _apply_pandas(pandas: Any, values: Values) -> None:
@@ -286,18 +277,14 @@ def _apply_limits(_: Any, values: Values) -> None:
 LIBRARIES = {
     "numpy": Library(_read_numpy, _apply_numpy),
     "sklearn": Library(_read_sklearn, lambda sklearn, values: sklearn.set_config(**values)),
-    "pandas": Library(_read_pandas, _apply_pandas, stores=_pandas_stores),
+    "pandas": Library(_read_pandas, _apply_pandas),
     "torch": Library(_read_torch, _apply_torch),
     "jax": Library(_read_jax, _apply_jax, since=3),
     "mpmath": Library(_read_mpmath, _apply_mpmath, since=3),
     "xarray": Library(_read_xarray, _apply_xarray, since=3),
     "cvxpy": Library(_read_cvxpy, _apply_cvxpy, since=3),
     "decimal": Library(_read_decimal, _apply_decimal),
-    "matplotlib": Library(
-        _read_matplotlib,
-        lambda module, values: module.rcParams.update(values),
-        stores=lambda module: [module.rcParams],
-    ),
+    "matplotlib": Library(_read_matplotlib, lambda module, values: module.rcParams.update(values)),
     "hydra": Library(_read_hydra, _apply_hydra),
     "locale": Library(_read_locale, _apply_locale, since=3),
     "sys": Library(_read_limits, _apply_limits),

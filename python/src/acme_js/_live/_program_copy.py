@@ -23,7 +23,7 @@ from acme_js._arguments import Calls
 from acme_js._errors import AcmeError
 from acme_js._futures._batch import GENERATORS_MAX, Batch, forget_oldest
 from acme_js._futures._server import SENT_BYTES
-from acme_js._live._watch import Places, Watch
+from acme_js._live._watch import Place, Places, Watch, place_of
 
 #: A copy with more roots or layers is begun anew.
 ROOTS_MAX, LAYERS_MAX = 1000, 100
@@ -61,14 +61,15 @@ class Function(NamedTuple):
     definition: Any
     name: str
     key: int
+    place: Place
 
     @classmethod
     def of(cls, submitted: Any, name: str) -> Function:
         while attribute := _WRAPPERS.get(type(submitted)):
             submitted = getattr(submitted, attribute)
-        if issubclass(type(submitted), definitions.DEFINITIONS):
-            return cls(submitted, name, hash(root_key(submitted)))
-        return cls(None, name, hash((id(type(submitted)), name)))
+        definition = submitted if issubclass(type(submitted), definitions.DEFINITIONS) else None
+        key = hash((id(type(submitted)), name) if definition is None else root_key(definition))
+        return cls(definition, name, key, place_of(key))
 
 
 _WRAPPERS = {functools.partial: "func", types.MethodType: "__func__", JoblibCall: "function"}
@@ -168,7 +169,7 @@ class Copies:
 
     def current(self, function: Function) -> ProgramCopy:
         """Returns a copy of the program as it is now, which suits this function."""
-        if self._copy is not None and self.watch and self.watch.is_unchanged(function.key):
+        if self._copy is not None and self.watch and self.watch.is_unchanged(function.place):
             return self._copy
         return self.extend(function, [])
 
@@ -217,7 +218,7 @@ class Copies:
     ) -> ProgramCopy:
         self._copy = copy
         self.watch = Watch(examined.pickled, copy.reducer, self._restless, places)
-        self.watch.add_place(function.key)
+        self.watch.add_place(function.place)
         return copy
 
     def _examine(self, function: Function, roots: Roots) -> Examination:

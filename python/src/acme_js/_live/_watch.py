@@ -9,7 +9,6 @@ from __future__ import annotations
 import ast
 import contextlib
 import contextvars
-import copy
 import copyreg
 import gc
 import hashlib
@@ -20,16 +19,15 @@ import sys
 import threading
 import time
 import types
-import warnings
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
-from _acme.kernel.settings import LIBRARIES
 from _acme.pickling import definitions, pickler
 from acme_js._errors import AcmeError
 from acme_js._fingerprints._fingerprint import Fingerprints
+from acme_js._live._glances import Settings
 from acme_js._pickling._objects import PickledMap
-from acme_js._program._history import Event
+from acme_js._program._history import Event, program_stack
 from acme_js._sharing import is_shared
 
 #: A variable is large if its pickle has this many bytes. Those of arrays are quicker to compare,
@@ -37,12 +35,15 @@ from acme_js._sharing import is_shared
 LARGE_BYTES, ARRAY_SHARE = 2**16, 1 / 16
 #: Until the program waits, a large variable is compared this often, or up to this many bytes.
 COMPARISONS, COMPARED_BYTES = 2, 2**22
+#: A short tuple is not compared, but only what it holds.
+TUPLE_ENTRIES = 100
 #: How many places in the program are remembered as examined.
 PLACES_MAX = 1000
 
 Reducer = Callable[[Any], Any]
+Place = tuple[int, ...]
 #: Where the program was examined, each with what keeps the ids in it valid.
-Places = dict[tuple[Any, ...], object]
+Places = dict[Place, object]
 
 
 class Doubt:
@@ -72,12 +73,7 @@ class Watch:
             else:
                 self._large.append(_Large(name, value, digest, size))
         self._small_digest = _digest(self._small, reducer)
-        self._libraries = [
-            (one.read, sys.modules[name])
-            for name, one in LIBRARIES.items()
-            if name in sys.modules and one.stores is None
-        ]
-        self._settings = [copy.copy(one) for one in self._read_settings()]
+        self._settings = Settings()
         self.places = places
         self.data, self.has_large = holdings.data.keys(), bool(self._large)
         self._has_changed = False
@@ -86,18 +82,15 @@ class Watch:
         self._compared_seconds = self._left_at = 0.0
         self.doubt: Doubt | None = None
 
-    def add_place(self, function: int) -> None:
-        """Notes that the program was examined for this function, at the running statement."""
+    def add_place(self, place: Place) -> None:
+        """Notes that the program was examined at this place, which must be the present one."""
         if self._holdings.is_complete and len(self.places) < PLACES_MAX:
             # The ids of the frames' code must stay theirs.
-            self.places[_place(function)] = [one.f_code for one in _frames()]
+            self.places[place] = [one.f_code for one in program_stack()]
 
-    def is_unchanged(self, function: int) -> bool:
+    def is_unchanged(self, place: Place) -> bool:
         """Sets ``doubt`` if it has left out the large variables."""
-        try:
-            is_set_up = _place(function) in self.places and self._read_settings() == self._settings
-        except Exception:
-            return False
+        is_set_up = place in self.places and self._settings.are_unchanged()
         return is_set_up and self.has_same_values(may_skip=True)
 
     def has_same_values(self, may_skip: bool) -> bool:
@@ -148,18 +141,6 @@ class Watch:
         size = sum(one.size for one in self._large)
         return self._comparisons >= COMPARISONS and self._comparisons * size >= COMPARED_BYTES
 
-    def _read_settings(self) -> list[Any]:
-        now = [os.getcwd(), len(sys.modules), sys.argv, sys.path, warnings.filters, _VARIABLES]
-        for read, module in self._libraries:
-            try:
-                now.append(read(module))
-            except Exception:
-                now.append(None)
-        return now
-
-
-_VARIABLES = vars(os.environ)["_data"]
-
 
 def _changed_in_place(name: str) -> AcmeError:
     return AcmeError(
@@ -199,7 +180,7 @@ class _Holdings:
         self._holders: list[Any] = []
         self._members: list[Mapping[str, Any]] = []
         self._scopes: dict[int, tuple[Mapping[str, Any], dict[str, None]]] = {}
-        self._seen: set[int] = set()
+        self._seen: dict[int, Any] = {}
         #: The name and value of each variable that is neither immutable nor a definition, by id.
         self.data: dict[int, tuple[str, Any]] = {}
         reach = surroundings.state.reach
@@ -211,9 +192,6 @@ class _Holdings:
         self._sized = [vars(sys.modules[one]) for one in reach.modules]
         #: False if the program may set up a library in a way that only an examination shows.
         self.is_complete = all(map(self._add_set_up, surroundings.set_up.statements()))
-        for name, library in LIBRARIES.items():
-            if library.stores is not None and name in sys.modules:
-                self._add_stores(library.stores, sys.modules[name])
         while self._pending:
             self._add(*self._pending.pop())
         self._lengths = list(map(len, self._sized))
@@ -226,12 +204,6 @@ class _Holdings:
             held += members.values()
         held.append(list(map(len, self._sized)) == self._lengths)
         return held
-
-    def _add_stores(self, stores: Callable[[Any], list[Any]], module: Any) -> None:
-        try:
-            self._holders += stores(module)
-        except Exception:
-            self.is_complete = False
 
     def _add_set_up(self, event: Event) -> bool:
         """Adds the variables of a statement that may run again. Returns whether they tell all."""
@@ -264,8 +236,10 @@ class _Holdings:
         kind = type(value)
         if kind in definitions.PLAIN or id(value) in self._seen:
             return
-        self._seen.add(id(value))
-        if not issubclass(kind, definitions.DEFINITIONS):
+        self._seen[id(value)] = value
+        if kind is tuple and len(value) <= TUPLE_ENTRIES:
+            self._pending += [(name, one) for one in value]
+        elif not issubclass(kind, definitions.DEFINITIONS):
             self.data[id(value)] = name, value
         elif not definitions.is_imported(value) or self._is_users(value):
             self._add_definition(value)
@@ -296,31 +270,17 @@ class _Holdings:
             self._pending += [(f"{owner}()", one) for one in gc.get_referents(value)]
 
 
-def _frames() -> Iterable[types.FrameType]:
-    frame: types.FrameType | None = sys._getframe(2)
-    while frame is not None:
-        yield frame
-        frame = frame.f_back
-
-
-def _place(function: int) -> tuple[Any, ...]:
-    """Where the program is, which decides what set-up it has made."""
-    place: list[Any] = [function]
-    frame: types.FrameType | None = sys._getframe(2)
-    main = threading.main_thread().ident
-    for start in (frame,) if threading.get_ident() == main else (frame, _frame_of(main)):
-        while start is not None:
-            if start.f_globals.get("__package__") not in _PASSED_OVER:
-                place += id(start.f_code), start.f_lasti
-            start = start.f_back
+def place_of(function: int) -> Place:
+    """Where the program submits a function, which decides what set-up it has made."""
+    place = [function]
+    frames: list[types.FrameType | None] = [sys._getframe(1)]
+    if threading.get_ident() != (main := threading.main_thread().ident):
+        frames.append(sys._current_frames().get(main or 0))
+    for frame in frames:
+        while frame is not None:
+            place += id(frame.f_code), frame.f_lasti
+            frame = frame.f_back
     return tuple(place)
-
-
-_PASSED_OVER = frozenset({"acme_js", "acme_js._live", "concurrent.futures"})
-
-
-def _frame_of(thread: int | None) -> types.FrameType | None:
-    return sys._current_frames().get(thread or 0)
 
 
 def _digest(value: Any, reducer: Reducer) -> tuple[bytes, float]:
