@@ -141,6 +141,10 @@ it("offers an Executor", { timeout: 900_000 }, (context) =>
   expectFrontTests(pythonFor(context), isSoak ? "test_executor" : "test_executor.Quick"),
 );
 
+it("runs a pool that stores nothing within leases", { timeout: 900_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_dispatch", isSoak ? "test_live" : "test_live.Quick"),
+);
+
 it("offers a Pool", { timeout: 900_000 }, (context) =>
   expectFrontTests(pythonFor(context), isSoak ? "test_pool" : "test_pool.Quick"),
 );

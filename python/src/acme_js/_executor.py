@@ -50,7 +50,7 @@ _GAP = getattr(functools, "Placeholder", object())
 _unfinished: weakref.WeakSet[GrowingMaps | LivePool] = weakref.WeakSet()
 
 
-class Executor(concurrent.futures.Executor):
+class Executor(concurrent.futures.ProcessPoolExecutor):
     """Runs submitted calls on this machine or in batch jobs, as a ``concurrent.futures.Executor``.
 
     It also serves as ``pool=`` for emcee and dynesty, and its ``map`` as ``workers=`` for SciPy.
@@ -86,6 +86,8 @@ class Executor(concurrent.futures.Executor):
         max_tasks_per_child: int | None = None,
         **options: Any,
     ) -> None:
+        # The base class is there for libraries such as adaptive, which test for it. Its `__init__`
+        # would prepare processes.
         if initializer is not None and not callable(initializer):
             raise TypeError(f"initializer must be a callable, and not {initializer!r}")
         if max_tasks_per_child is not None:

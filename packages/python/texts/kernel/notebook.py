@@ -124,7 +124,8 @@ class Function:
         function = source.Function(None, {"name": getattr(found, "__name__", self._name)})
         function._found = found
         pools.current_call = self._spec, {}, carried
-        value = function.call(*args, **keywords)
+        with guard.watching:
+            value = function.call(*args, **keywords)
         self._versions.check()
         return value
 

@@ -33,6 +33,8 @@ READERS = {
     *("get", "__contains__", "__getitem__", "pop", "setdefault", "getenv", "getenvb"),
     *("expandvars", "repl", "substitute", "safe_substitute", "convert"),
 }
+#: Values up to this length, such as the seed of a call, are overwritten in place.
+ENTRY_BYTES = 32
 #: How deep the fields of nested settings are listed.
 NESTING_MAX = 4
 #: The methods of a mapping that set or delete variables, and those that copy all of them.
@@ -56,9 +58,38 @@ def unnoted(name: str) -> str:
 def assign(variables: Iterable[tuple[bytes, bytes]]) -> None:
     """Sets variables without passing the hooks, whose time would show in short calls."""
     for name, value in variables:
-        if _data.get(name) != value:
+        if _data.get(name) == value:
+            continue
+        entry = _entry_of(name) if len(value) <= ENTRY_BYTES else None
+        if entry is None:
             _putenv(name, value)
-            _data[name] = value
+        else:
+            entry.value = b"%b=%b" % (name, value)
+            _library().putenv(entry)
+        _data[name] = value
+
+
+@functools.cache
+def _library() -> Any:
+    import ctypes
+
+    return ctypes.PyDLL(None)
+
+
+@functools.cache
+def _entry_of(name: bytes) -> Any:
+    """Memory for a variable, since ``setenv`` would keep every value that it has ever had.
+
+    It is never freed: C code may read the environment after Python has ended.
+    """
+    try:
+        import ctypes
+
+        size = len(name) + ENTRY_BYTES + 2
+        allocate = ctypes.CFUNCTYPE(ctypes.c_void_p, ctypes.c_size_t)(("malloc", _library()))
+        return (ctypes.c_char * size).from_address(allocate(size))
+    except (ImportError, OSError, AttributeError):
+        return None
 
 
 class VariableReads:

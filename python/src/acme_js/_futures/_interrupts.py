@@ -16,6 +16,9 @@ from collections.abc import Iterator
 from _acme.pickling import definitions
 from acme_js._serve._lines import Lines
 
+#: The child ends at once, unless someone has stopped it.
+END_SECONDS = 1
+
 
 @contextlib.contextmanager
 def forwarding_interrupts(lines: Lines) -> Iterator[None]:
@@ -23,11 +26,13 @@ def forwarding_interrupts(lines: Lines) -> Iterator[None]:
         yield
         return
     child = _Child(lines)
-    threading.Thread(target=child.watch, name="acme-interrupts", daemon=True).start()
+    watcher = threading.Thread(target=child.watch, name="acme-interrupts", daemon=True)
+    watcher.start()
     try:
         yield
     finally:
         child.end()
+        watcher.join(END_SECONDS)
 
 
 class _Child:

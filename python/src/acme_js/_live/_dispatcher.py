@@ -34,7 +34,7 @@ DRAWS_MAX = 100_000
 
 
 class CrashError(AcmeError, concurrent.futures.process.BrokenProcessPool):
-    """A call has ended with its process. Programs that catch the standard error go on working."""
+    """A process has died, or could not start. Programs may catch it as the standard error."""
 
 
 class _LeaseError(Exception):
@@ -309,8 +309,9 @@ def _lease_call(number: int) -> dict[str, Any]:
 
 
 def _error_of(event: Event) -> AcmeError:
-    has_crashed = event["code"] in ("PYTHON_CRASHED", "INTERRUPTED")
-    return (CrashError if has_crashed else AcmeError)(event["message"], event["code"])
+    has_crashed = event["code"] == "INTERRUPTED" or event["event"] == "failed"
+    is_broken = has_crashed and event["code"] != "CALL_TIMEOUT"
+    return (CrashError if is_broken else AcmeError)(event["message"], event["code"])
 
 
 def _repeated_draws(generator: str) -> AcmeError:

@@ -127,7 +127,7 @@ class LivePool:
         alike = (one for one in self._maps if one.context == examined.context)
         found = next((one for one in alike if one.origin.suits(examined)), None)
         found = found or self._begin(copy, count)
-        self.server.buffers.hold(copy.files, examined.archive.buffers)
+        self.server.buffers.hold(copy.files, copy.buffers)
         self.server.buffers.release(latest[0].files if latest else ())
         self._latest, self._copies.is_used = (copy, found.id), True
         return found.id
@@ -200,3 +200,5 @@ class LivePool:
             dispatcher.post(None)
             self._copies.forget()
             self._latest = None
+        if dispatcher.thread.is_alive():
+            dispatcher.thread.join()

@@ -107,8 +107,12 @@ class ProgramCopy:
             entries, files = examined.carried(name, SENT_BYTES)
             entries, files = {**earlier.entries, **entries}, [*earlier.files, *files]
         self.entries: dict[str, bytes] = {**entries, "sources": examined.archive.entries["sources"]}
-        #: The names of its large buffers.
+        #: The names of its large buffers, and their content.
         self.files: list[str] = files
+        self.buffers: dict[str, memoryview] = {
+            **(earlier.buffers if earlier else {}),
+            **examined.archive.buffers,
+        }
         self._names = found.names()
         self.is_full = len(roots) >= ROOTS_MAX or len(self.layers) >= LAYERS_MAX
         #: The imported definitions that are examined and that pickle can name, by id.
