@@ -109,7 +109,7 @@ export async function clientOfTask(setup?: string): Promise<Client | undefined> 
 export interface LocalSetupOptions {
   /** Number of worker processes; default: one per core. */
   readonly nWorkers?: number | undefined;
-  /** Memory limit per worker, in bytes or such as `"2 GB"`; default: an equal share of the machine's. */
+  /** Memory limit per worker, in bytes or such as `"2 GB"`; by default calls may use all that is free. */
   readonly memPerWorker?: string | number | undefined;
 }
 

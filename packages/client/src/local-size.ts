@@ -64,10 +64,12 @@ export function localSize(clusterRequest: ProvideOptions, machine: Machine): Loc
     const first = gpus < 1 ? k % machine.gpus.length : k * gpus;
     return machine.gpus.slice(first, first + Math.ceil(gpus));
   };
+  // What a call has asked for is its own, so no other call may take it.
+  const isDivided = needs.memoryBytes && (memPerWorker ?? "auto") === "auto";
   return {
     nWorkers,
     threadsPerWorker: cpus,
-    memoryLimit: memPerWorker,
+    memoryLimit: isDivided ? Math.floor(machine.memoryBytes / Math.max(nWorkers, 1)) : memPerWorker,
     gpus: gpus === 0 ? undefined : Array.from({ length: nWorkers }, (_, k) => devices(k)),
     ...(gpus > 0 && gpus < 1 && { resources: { GPU: gpus } }),
   };
@@ -82,7 +84,7 @@ function singleWorkerOptions(
   return {
     nWorkers: 1,
     threadsPerWorker: slots,
-    memoryLimit: machine.memoryBytes,
+    memoryLimit: needs?.memoryBytes ? machine.memoryBytes : undefined,
     gpus: needs?.gpus ? [[...machine.gpus]] : undefined,
     resources: {
       [localResources.memory]: machine.memoryBytes - optionLimits.workerBytes,

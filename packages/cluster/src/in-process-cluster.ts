@@ -11,7 +11,8 @@ import type { SchedulerServer } from "@acme/scheduler";
 import type { WorkerServer } from "@acme/worker";
 import type { LocalClusterOptions } from "./local-cluster.js";
 import { DirectoryEntry, makeLocalCertificates } from "./local-directory.js";
-import { type ClusterShape, computeShape, memoryLimitBytes } from "./local-shape.js";
+import { type ClusterShape, computeShape, isLimitSoft, memoryLimitBytes } from "./local-shape.js";
+import { type GuardedWorker, guardMemory } from "./memory-guard.js";
 import { SignalWitness } from "./signal-witness.js";
 
 type InProcessOptions = Pick<
@@ -24,12 +25,16 @@ const anyInprocName = "inproc://0";
 /** @internal The first `grow` starts it. It must be closed even if that fails. */
 export class InProcessCluster {
   readonly startsPython = false;
+  /** Whether calls may use all memory that is free. */
+  readonly sharesMemory: boolean;
   readonly #options: InProcessOptions;
   readonly #shape: ClusterShape;
   readonly #memoryLimitBytes: number | null;
   /** One for each worker, including those that are starting. */
   readonly #threads: SharedThread[] = [];
   readonly #workers: WorkerServer[] = [];
+  readonly #guarded: GuardedWorker[] = [];
+  #stopGuarding: (() => void) | undefined;
   #scheduler: SchedulerServer | undefined;
   #directoryEntry: DirectoryEntry | undefined;
   #witness: SignalWitness | undefined;
@@ -39,6 +44,7 @@ export class InProcessCluster {
   /** @throws LocalClusterError for invalid options */
   constructor(options: InProcessOptions) {
     this.#options = options;
+    this.sharesMemory = isLimitSoft(options.memoryLimit);
     this.#shape = computeShape(options, availableParallelism());
     this.#memoryLimitBytes = memoryLimitBytes(
       options.memoryLimit,
@@ -91,6 +97,7 @@ export class InProcessCluster {
     // Wait for all, so that `close` finds every worker that has started.
     await Promise.allSettled(starts);
     await Promise.all(starts);
+    this.#guard(true);
   }
 
   /** Runs `action` in a slot of each worker, outside any task. */
@@ -106,12 +113,19 @@ export class InProcessCluster {
   /** Workers on standby use almost no CPU time until tasks are submitted. */
   setStandby(isOn: boolean): void {
     for (const worker of this.#workers) worker.setStandby(isOn);
+    this.#guard(!isOn);
   }
 
   /** Shuts down the scheduler and the workers, and waits until the processes of their tasks have ended. */
   close(): Promise<void> {
     this.#closing ??= this.#shutDown("the local cluster was closed");
     return this.#closing;
+  }
+
+  #guard(isOn: boolean): void {
+    this.#stopGuarding?.();
+    const guards = isOn && this.sharesMemory && this.#closing === undefined;
+    this.#stopGuarding = guards ? guardMemory(() => this.#guarded) : undefined;
   }
 
   async #addThreads(count: number, prepareSlot: (worker: number) => void): Promise<void> {
@@ -156,6 +170,7 @@ export class InProcessCluster {
       name: `local-${number}`,
       nthreads: this.#shape.threadsPerWorker,
       memoryLimitBytes: this.#memoryLimitBytes,
+      isLimitSoft: this.sharesMemory,
       localDirectory: defaultWorkFolder(),
       resources: { ...(gpus && { GPU: gpus.length }), ...this.#options.resources },
       gpus,
@@ -164,11 +179,18 @@ export class InProcessCluster {
     } as const;
     const worker = await startWorker(options, { sharedThread });
     this.#workers.push(worker);
+    this.#guarded.push({
+      processes: sharedThread.pids,
+      get runningTasks() {
+        return worker.runningTasks;
+      },
+    });
     // Nothing replaces a worker that has failed, so its map would wait forever.
     void worker.ended.then(({ exitCode }) => (exitCode === 0 ? undefined : this.close()));
   }
 
   async #shutDown(reason: string): Promise<void> {
+    this.#guard(false);
     await this.#scheduler?.close(reason);
     for (const worker of this.#workers) worker.leave(0, reason);
     await Promise.all(this.#workers.map((worker) => worker.ended));

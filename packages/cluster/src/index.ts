@@ -9,3 +9,4 @@ export { InProcessCluster } from "./in-process-cluster.js";
 export { LocalCluster, type LocalClusterOptions } from "./local-cluster.js";
 export type { PythonWorkersOptions } from "./local-shape.js";
 export { LocalClusterError } from "./local-shape.js";
+export { memoryKillsSince } from "./memory-guard.js";

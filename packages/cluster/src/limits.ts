@@ -31,3 +31,29 @@ export const clusterLimits = Object.freeze({
   /** How much of the Python workers' last output is quoted when they exit. */
   pythonTailCharacters: 2_000,
 });
+
+/** When the memory guard looks at the free memory, and when it ends a call. */
+export const guardLimits = Object.freeze({
+  /** The share of the machine's memory that stays free, within these bounds. */
+  reserveShare: 0.05,
+  minReserveBytes: 96 * 2 ** 20,
+  maxReserveBytes: 2 * 2 ** 30,
+  /** Calls that have this share of the memory together are the cause of a shortage, even if they do not grow. */
+  largeShare: 0.25,
+  /** How long a killed process may take to release its memory. */
+  releaseMs: 500,
+  /** How fast a call is assumed to fill memory. */
+  bytesPerMs: 4e6,
+  minLookMs: 5,
+  maxLookMs: 200,
+  /** The largest fraction of time spent on looking. */
+  lookShare: 0.2,
+  /** The kernel chooses a victim as if each process of a call had this many thousandths of the memory more. */
+  oomScore: 500,
+  maxOomScore: 1_000,
+  /** A call that the kernel kills more often than this, in this time and while it is alone, does not fit. */
+  kernelKills: 3,
+  kernelKillsMs: 600_000,
+  /** The number of kills that are remembered. */
+  kills: 1_000,
+});

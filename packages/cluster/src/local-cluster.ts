@@ -22,12 +22,14 @@ import {
   type ClusterShape,
   checkCount,
   computeShape,
+  isLimitSoft,
   LocalClusterError,
   memoryLimitBytes,
   type PythonWorkersOptions,
   pythonOptionNames,
   rejectUnknownOptions,
 } from "./local-shape.js";
+import { guardMemory } from "./memory-guard.js";
 import type { PythonWorkers } from "./python-workers.js";
 
 /** Options of {@link LocalCluster.start}. */
@@ -36,7 +38,7 @@ export interface LocalClusterOptions {
   nWorkers?: number | undefined;
   /** Tasks that each worker runs at once; default: so that all cores are used. */
   threadsPerWorker?: number | undefined;
-  /** Memory limit per worker, such as `"4 GiB"`, or 0 for none; default: an equal share of the machine's. */
+  /** Memory limit per worker, such as `"4 GiB"`, or 0 for none; by default tasks may use all that is free. */
   memoryLimit?: string | number | undefined;
   /** Folder for data spilled to disk; default: a per-user folder in /tmp. */
   localDirectory?: string | undefined;
@@ -112,6 +114,7 @@ export class LocalCluster implements Cluster {
   /** The latest scaling operation. Each operation waits for the previous one. */
   #scaling: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
+  readonly #stopGuarding: (() => void) | undefined;
 
   private constructor(
     starting: Promise<HostedScheduler>,
@@ -121,6 +124,14 @@ export class LocalCluster implements Cluster {
     this.#schedulerStart = starting;
     this.#workerTemplate = worker;
     this.#onLog = onLog;
+    const listWorkers = () =>
+      this.#nannies.map(({ workerPid, runningTasks }) => ({ processes: workerPid, runningTasks }));
+    this.#stopGuarding = this.sharesMemory ? guardMemory(listWorkers) : undefined;
+  }
+
+  /** @internal Whether tasks may use all memory that is free. */
+  get sharesMemory(): boolean {
+    return this.#workerTemplate.isLimitSoft === true;
   }
 
   /** TLS credentials for clients and workers, including a private key; undefined without encryption. */
@@ -356,6 +367,7 @@ export class LocalCluster implements Cluster {
   }
 
   async #shutDown(reason: string): Promise<void> {
+    this.#stopGuarding?.();
     await this.#scaling.catch(() => {});
     const nannies = [...this.#nannies];
     const scheduler = await this.#schedulerStart.catch(() => undefined);
@@ -429,6 +441,7 @@ async function workerTemplate(
     security,
     nthreads: shape.threadsPerWorker,
     memoryLimitBytes: memoryLimitBytes(options.memoryLimit, shape, machineMemoryBytes()),
+    isLimitSoft: isLimitSoft(options.memoryLimit),
     localDirectory: claimWorkFolder(options.localDirectory ?? defaultWorkFolder(), "cluster"),
     resources: options.resources ?? {},
     nanny: null,

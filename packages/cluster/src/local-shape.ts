@@ -81,6 +81,10 @@ export function checkCount(name: string, value: number, minimum: 0 | 1): void {
   );
 }
 
+/** Whether the user has set no limit. Calls may then use all free memory, and a worker's share is only for planning. */
+export const isLimitSoft = (memoryLimit: string | number | undefined): boolean =>
+  memoryLimit === undefined || memoryLimit === "auto";
+
 /**
  * Returns the memory limit of each worker in bytes, or null for no limit.
  *

@@ -18,10 +18,10 @@ export { commandText, setTypedFolder, typedFolder, wheelInterpreter } from "./in
 export { copyInKernel } from "./kernel-copy.js";
 export { type Logger, type LogRecord, lazyLogger, processLogger, recordLogger } from "./logger.js";
 export { leaveLostFolder } from "./lost-folder.js";
-export { machineMemoryBytes } from "./machine-memory.js";
+export { FreeMemory, machineMemoryBytes } from "./machine-memory.js";
 export { isUnderNohup } from "./nohup.js";
 export { onAbort } from "./on-abort.js";
-export { type DescendantMemory, ProcessTree } from "./process-tree.js";
+export { childrenOf, type DescendantMemory, familyMemory, ProcessTree } from "./process-tree.js";
 export { processExists, processStat, signalGroup } from "./processes.js";
 export { sharedQuery, withSharedQueries } from "./shared-queries.js";
 export { SharedThread } from "./shared-thread.js";

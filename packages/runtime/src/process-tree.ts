@@ -54,7 +54,7 @@ export class ProcessTree {
   /** @param root - a process, or a changing set of processes that count as descendants of an empty root */
   constructor(root: number | ReadonlySet<number>) {
     this.#pid = typeof root === "number" ? root : undefined;
-    this.#listChildren = typeof root === "number" ? () => listChildren(root) : () => [...root];
+    this.#listChildren = typeof root === "number" ? () => childrenOf(root) : () => [...root];
   }
 
   /** Whether the process, or a descendant at the last measurement, runs a program of this name. */
@@ -144,6 +144,20 @@ export class ProcessTree {
   }
 }
 
+/**
+ * Returns a process with its descendants, and the memory that they hold apart from mapped files. It does not wait for
+ * the thread pool, and so counts pages that they share once for each.
+ */
+export function familyMemory(pid: number, { withDescendants = true } = {}) {
+  const pids = [pid];
+  if (withDescendants) for (const member of pids) pids.push(...childrenOf(member));
+  const statuses = pids.map((member) => readOrEmpty(`/proc/${member}/status`));
+  const sizes = statuses.flatMap((status) =>
+    ["RssAnon", "RssShmem", "VmSwap"].map((field) => parseMemoryField(status, field) ?? 0),
+  );
+  return { pids, bytes: sizes.reduce((sum, bytes) => sum + bytes, 0) };
+}
+
 function residentBytes(pid: number): number {
   return parseMemoryField(readOrEmpty(`/proc/${pid}/status`), "VmRSS") ?? 0;
 }
@@ -176,12 +190,12 @@ function listDescendants(children: readonly number[], parent?: Descendant): Desc
       executable,
       program: executable === parent?.executable ? parent.program : pid,
     };
-    return [child, ...listDescendants(listChildren(pid), child)];
+    return [child, ...listDescendants(childrenOf(pid), child)];
   });
 }
 
 /** Checks every thread, because Linux lists a child under the thread that spawned it, and tasks run in threads. */
-function listChildren(pid: number): number[] {
+export function childrenOf(pid: number): number[] {
   return orElse(() => readdirSync(`/proc/${pid}/task`), []).flatMap((thread) =>
     readOrEmpty(`/proc/${pid}/task/${thread}/children`).split(" ").filter(Boolean).map(Number),
   );

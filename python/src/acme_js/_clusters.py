@@ -81,7 +81,7 @@ def local_cluster_setup(
     n_workers:
         The number of worker processes; by default one per core.
     mem_per_worker:
-        The memory limit of each, such as ``"2 GB"``; by default an equal share of the machine's.
+        The memory limit of each, such as ``"2 GB"``; by default calls may use all that is free.
     interactive:
         Has no effect. It is accepted for scripts that were written for ACME.
     """

@@ -31,7 +31,9 @@ export function onMemoryMeasured(core: Core, processBytes: number): void {
     ? Math.max(0, processBytes - limit * targetFraction - state.spillingBytes)
     : 0;
   if (isOverLimit) core.out.collectGarbage = true;
-  const shouldPause = processBytes > limit * pauseFraction;
+  // Above a soft limit, a pause only gives spilling time to catch up.
+  const mayPause = !state.options.isLimitSoft || state.idle.size + state.spilling > 0;
+  const shouldPause = mayPause && processBytes > limit * pauseFraction;
   if (shouldPause !== state.pausedFor.has("memory")) {
     const message = shouldPause
       ? "Paused: memory is nearly full"

@@ -40,6 +40,8 @@ export interface WorkerCoreOptions {
   /** The total amount of each named resource. */
   resources?: ReadonlyMap<string, number>;
   limits?: Partial<WorkerLimits>;
+  /** Whether tasks may use more memory than the limit. */
+  readonly isLimitSoft?: boolean | undefined;
   /** Whether to keep running tasks going after the reconnection timeout has expired. */
   finishesTasks?: boolean | undefined;
 }
@@ -178,7 +180,7 @@ export class WorkerState {
     finishesTasks = false,
     ...options
   }: WorkerCoreOptions) {
-    this.options = { ...options, resources, finishesTasks };
+    this.options = { isLimitSoft: false, ...options, resources, finishesTasks };
     this.limits = { ...workerLimits, ...limits };
     this.slots = Array.from({ length: options.nthreads }, (_, slot) => ({
       slot,

@@ -40,6 +40,10 @@ export function heldKeys(state: WorkerState): WireKey[] {
 export const story = (state: WorkerState, keys?: ReadonlySet<TaskKey>): StoryEntry[] =>
   storyEntries(state.story, keys);
 
+/** The number of slots that are running a task. */
+export const countRunning = ({ slots }: WorkerState): number =>
+  slots.reduce((count, { executions }) => count + Math.min(executions.length, 1), 0);
+
 /** Seconds that each running task has run so far. */
 export function executingSeconds(state: WorkerState, nowMs: number): Map<WireKey, number> {
   const seconds = new Map<WireKey, number>();

@@ -45,6 +45,8 @@ export interface ExecutorsOptions {
   readonly onEvent: (event: ExecEvent) => void;
   /** The heap limit of each executor. Defaults to Node's limit. */
   readonly memoryLimitBytes?: number | undefined;
+  /** If true, the heap limit is the machine's memory instead. */
+  readonly isLimitSoft?: boolean | undefined;
   /** The worker address that tasks see. */
   readonly workerAddress?: string | undefined;
   /** Returns the cluster's current address and credentials, whenever a task wants to connect. */
@@ -261,7 +263,7 @@ export class Executors {
     return {
       limits,
       sharedThread: options.sharedThread,
-      memoryLimitBytes: options.memoryLimitBytes,
+      memoryLimitBytes: options.isLimitSoft ? machineMemoryBytes() : options.memoryLimitBytes,
       slotBytes:
         options.memoryLimitBytes === undefined
           ? machineMemoryBytes() / availableParallelism()

@@ -73,6 +73,8 @@ export interface NannyServer {
   readonly ended: Promise<number>;
   /** Process id of the worker, while there is one. */
   readonly workerPid: number | undefined;
+  /** How many tasks the worker runs. Known only if its memory limit is soft. */
+  readonly runningTasks: number;
   /** Lets this process exit while the nanny is running. The worker then exits too. */
   unref(): void;
   /**
@@ -110,6 +112,7 @@ class Nanny implements NannyServer {
   readonly #connections = new Set<Connection>();
   #listener!: Listener;
   #child!: Child;
+  #running: { readonly pid: number | undefined; readonly tasks: number } | undefined;
 
   constructor(options: NannyServerOptions) {
     this.#options = options;
@@ -140,6 +143,10 @@ class Nanny implements NannyServer {
 
   get workerPid(): number | undefined {
     return this.#child.pid;
+  }
+
+  get runningTasks(): number {
+    return this.#running?.pid === this.#child.pid ? (this.#running?.tasks ?? 0) : 0;
   }
 
   unref(): void {
@@ -185,7 +192,8 @@ class Nanny implements NannyServer {
       onMessage: (message) => this.#onMessage(message),
     });
     void this.#register();
-    if (worker.memoryLimitBytes !== null) void this.#watchMemory(worker.memoryLimitBytes);
+    if (worker.memoryLimitBytes !== null && !worker.isLimitSoft)
+      void this.#watchMemory(worker.memoryLimitBytes);
     void Promise.resolve(this.#options.startAfter).then(() => this.#loop.wake());
   }
 
@@ -202,6 +210,7 @@ class Nanny implements NannyServer {
 
   #onMessage(message: FromWorkerProcess): void {
     if (message.type === "ready") this.#ready.resolve();
+    else if (message.type === "running") this.#running = { pid: this.#child.pid, ...message };
     else if (message.type === "cleans-up") this.#loop.post(message);
     else if (message.type === "registered") {
       this.#loop.post({ type: "registered" });

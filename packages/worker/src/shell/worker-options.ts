@@ -17,6 +17,11 @@ export interface WorkerServerOptions {
   nthreads: number;
   /** Null for no limit, which disables spilling and memory pauses. */
   memoryLimitBytes: number | null;
+  /**
+   * If true, tasks may use more, since the cluster guards the machine's free memory. The limit then only tells when to
+   * spill results, and when to replace a Python process that keeps growing.
+   */
+  isLimitSoft?: boolean | undefined;
   /** The parent of the worker's own folder. That folder is deleted when the worker exits. */
   localDirectory: string;
   /** The total amount of each named resource. */
@@ -66,6 +71,8 @@ export type FromWorkerProcess =
   | { type: "scheduler-ended" }
   /** Sent only with the option `tellsLog`. */
   | { type: "log"; record: LogRecord }
+  /** With a soft limit, the number of running tasks. It rises at once, and falls with a delay. */
+  | { type: "running"; tasks: number }
   /** The programs started by tasks need this long to stop. */
   | { type: "cleans-up"; ms: number }
   /** The process must be killed, for example because an executor hangs in native code. */

@@ -37,6 +37,7 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
       onStuck: (reason: string) => sendToNanny({ type: "stuck", reason }),
       onCleanUp: (ms: number) => sendToNanny({ type: "cleans-up", ms }),
       onRegistered: () => sendToNanny({ type: "registered" }),
+      onRunning: (tasks: number) => sendToNanny({ type: "running", tasks }),
       onReady: () => sendToNanny({ type: "ready" }),
       ...(options.tellsLog
         ? { onLog: (record: LogRecord) => sendToNanny({ type: "log", record }) }

@@ -40,6 +40,8 @@ export interface WorkerServer {
   readonly address: string;
   readonly name: string;
   readonly ended: Promise<WorkerEnd>;
+  /** How many of its slots are running a task. */
+  readonly runningTasks: number;
   /** Finishes or hands over its work within `graceMs`, and then shuts down. */
   leave(graceMs: number, reason: string): void;
   /** Records a signal. Tasks' child processes may have received it too, so their results are not trusted. */
@@ -59,6 +61,8 @@ export interface WorkerHooks {
   onRegistered?: (() => void) | undefined;
   /** Called once when the first executor is ready, usually just after registration. */
   onReady?: (() => void) | undefined;
+  /** With a soft memory limit, called when more tasks run than it was last told, and now and then when fewer do. */
+  onRunning?: ((tasks: number) => void) | undefined;
   /** Receives the log records instead of standard error. */
   onLog?: ((record: LogRecord) => void) | undefined;
   /**
@@ -111,7 +115,7 @@ class RunningWorker implements WorkerServer {
   readonly #logger: Logger;
   readonly #recentLogLines = new RecentLogLines();
   readonly #pool: RpcPool;
-  /** A worker has one of these two, depending on whether the process is its own. */
+  /** A worker has at most one of these two, depending on whether the process is its own. */
   readonly #memory: ProcessMemory | undefined;
   readonly #callProcesses: CallProcesses | undefined;
   readonly #translator: Translator;
@@ -132,6 +136,7 @@ class RunningWorker implements WorkerServer {
   #schedulerPackages: unknown;
   #isShuttingDown = false;
   #isReady = false;
+  #toldRunning = 0;
   #signal: JobSignal | null = null;
 
   constructor(options: WorkerServerOptions, hooks: WorkerHooks) {
@@ -146,13 +151,17 @@ class RunningWorker implements WorkerServer {
     this.#usage = new UsageMeter(shared?.pids);
     if (shared === undefined)
       this.#memory = new ProcessMemory(options.memoryLimitBytes, options.nthreads);
-    else
+    else if (!options.isLimitSoft)
       this.#callProcesses = new CallProcesses(shared.pids, options.memoryLimitBytes, this.#logger);
     this.#translator = new Translator(options.memoryLimitBytes ?? undefined, this.#logger);
   }
 
   get address(): string {
     return this.#info.address;
+  }
+
+  get runningTasks(): number {
+    return core.view.countRunning(this.#state);
   }
 
   leave(graceMs: number, reason: string): void {
@@ -203,7 +212,16 @@ class RunningWorker implements WorkerServer {
     return allocateShared(bytes);
   };
 
+  #tellRunning(mayFall: boolean): void {
+    if (!this.#options.isLimitSoft || this.#hooks.onRunning === undefined) return;
+    const tasks = this.runningTasks;
+    if (mayFall ? tasks === this.#toldRunning : tasks <= this.#toldRunning) return;
+    this.#toldRunning = tasks;
+    this.#hooks.onRunning(tasks);
+  }
+
   #measureMemory(): void {
+    this.#tellRunning(true);
     this.#usage.refresh();
     const { cpuPercent, childrenBytes } = this.#usage;
     void this.#callProcesses?.enforceLimit();
@@ -252,13 +270,14 @@ class RunningWorker implements WorkerServer {
   }
 
   #createComponents(): void {
-    const { nthreads, memoryLimitBytes, deathTimeoutMs } = this.#options;
+    const { nthreads, memoryLimitBytes, isLimitSoft, deathTimeoutMs } = this.#options;
     const { address, workFolder } = this.#info;
     this.#state = core.newState({
       address: workerAddress(address),
       serverId: this.#serverId,
       nthreads,
       memoryLimitBytes,
+      isLimitSoft,
       resources: identity.workerResources(this.#options),
       finishesTasks: this.#options.finishesTasks,
       limits: deathTimeoutMs == null ? {} : { reconnectMs: deathTimeoutMs },
@@ -284,6 +303,7 @@ class RunningWorker implements WorkerServer {
         this.#post(event);
       },
       memoryLimitBytes: memoryLimitBytes ?? undefined,
+      isLimitSoft,
       workerAddress: address,
       cluster: () => ({ address: this.#link.address, security: this.#options.security }),
       slotNumbers: () => this.#link.slotNumbers,
@@ -349,6 +369,7 @@ class RunningWorker implements WorkerServer {
     for (const { level, message, fields } of out.log) this.#logger[level](fields ?? {}, message);
     this.#store.apply(out.store);
     this.#executors.apply(out.exec);
+    this.#tellRunning(false);
     this.#link.send(out.toScheduler, out.mayWaitMs);
     for (const reply of out.replies) this.#replies.answer(reply);
     for (const instruction of out.fetch) void this.#fetch(instruction);

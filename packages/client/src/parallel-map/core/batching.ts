@@ -21,6 +21,7 @@ export const usableSlots = ({ slots, rules }: MapState): number =>
 export function canSendTask(state: MapState): boolean {
   const { tasks, rules, copiedBytes } = state;
   if (tasks.size >= (rules.parallelism ?? Number.POSITIVE_INFINITY)) return false;
+  if (tasks.size >= (state.crowding?.tasks ?? Number.POSITIVE_INFINITY)) return false;
   return !isSaturated(state, tasks.size, copiedBytes);
 }
 
@@ -38,6 +39,9 @@ export function sendableTaskCount(turn: Turn): number {
     return Math.max(pilotCalls - state.finishedAttempts, 2 * usableSlots(state)) - state.tasks.size;
   }
   const typicalMs = typicalDuration(state);
+  const fewTasks = Math.max(tasksAtLeast, tasksPerSlot * usableSlots(state)) - state.tasks.size;
+  // Tasks that have been sent start as soon as a slot is free, even if memory has become scarce.
+  if (state.rules.sharesMemory && !state.rules.neverBatch) return fewTasks;
   if (!state.rules.neverBatch && typicalMs === null && !state.rules.isInProcess) {
     // No call has finished, perhaps because workers are still queued or importing a large library. Limit
     // the tasks, since calls cannot be batched until their duration is known.
@@ -47,7 +51,7 @@ export function sendableTaskCount(turn: Turn): number {
   }
   if (state.rules.neverBatch || !mayBeShort(state, typicalMs)) return state.waiting.length;
   // Send only a few tasks: the first calls are slow, so batches sized by their timings are too small.
-  return Math.max(tasksAtLeast, tasksPerSlot * usableSlots(state)) - state.tasks.size;
+  return fewTasks;
 }
 
 /** Returns the batch size, which is 1 if calls are long or their duration is unknown. */

@@ -76,6 +76,10 @@ export const mapCoreLimits = Object.freeze({
   taskBytes: 4 * 2 ** 20,
   /** How many times a call is resent after a scheduler restart or a signal to its job. */
   forgottenTimes: 5,
+  /** How many times a call runs again after it was crowded out. Halving the tasks must reach one before that. */
+  crowdedOutTimes: 12,
+  /** The most rounds of tasks that must fit before one more runs at once. The number doubles with each kill. */
+  patience: 32,
   /** The interval for reporting the remaining work to the scheduler. A report expires after five intervals. */
   remainingMs: 1_000,
   /** The number of recent call durations that are kept. */

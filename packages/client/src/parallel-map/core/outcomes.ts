@@ -2,6 +2,7 @@
 // Each call of such a task succeeds, fails or is queued again. `onFailed` decides about retries, and `stop` ends
 // the map.
 
+import { noteFitted, retryCrowdedOut } from "./crowding.js";
 import { mapCoreLimits } from "./limits.js";
 import { raiseMemory, restoreAttempts, scheduleRetry } from "./retries.js";
 import {
@@ -36,6 +37,7 @@ export function onTaskEnded(turn: Turn, taskId: TaskId, ends: readonly CallEnd[]
   if (!forgetTask(turn.state, taskId)) return;
   turn.state.returned.push(indexes.slice(ends.length));
   onCallsEnded(turn, ends);
+  noteFitted(turn);
 }
 
 /** Handles the results before a slow call, and requeues the calls behind it, so that none of them waits for it. */
@@ -136,7 +138,11 @@ function onFailed(turn: Turn, index: number, fault: Fault): void {
   const { retries, onError } = state.rules;
   const retry = state.retries.get(index) ?? newRetryState();
   retry.attempts += 1;
-  const { payload, larger } = fault;
+  const { payload, larger, crowdedAmong } = fault;
+  if (crowdedAmong !== undefined && retryCrowdedOut(turn, index, retry, crowdedAmong)) {
+    out.retries.push({ index, attempt: retry.attempts, afterMs: 0, payload, isCrowdedOut: true });
+    return;
+  }
   if (larger !== undefined) {
     state.retries.set(index, {
       ...retry,

@@ -39,6 +39,8 @@ export interface Fault {
   readonly memory: { readonly workerBytes: number; readonly largestBytes: number } | null;
   /** Set if the call was killed at a job limit and may be retried in a job of this size. */
   readonly larger?: JobSize | undefined;
+  /** Set if it was killed for lack of free memory while this many tasks ran, and might fit beside fewer. */
+  readonly crowdedAmong?: number | undefined;
   readonly payload: unknown;
 }
 
@@ -147,6 +149,7 @@ export interface Retry {
   readonly afterMs: number;
   readonly payload: unknown;
   readonly larger?: JobSize;
+  readonly isCrowdedOut?: true;
 }
 
 /** How a map ended: `complete` if every call has an outcome, `failed` if a failure stopped it early. */
@@ -193,6 +196,8 @@ export interface MapRules {
   readonly hasRounds?: boolean;
   /** Set if the worker runs in the map's thread. That thread then serves all slots, and no further ones will join. */
   readonly isInProcess?: boolean;
+  /** Set if the calls compete for one machine's memory; see `crowding.ts`. */
+  readonly sharesMemory?: boolean;
   /** The worker memory that a first attempt requires, or null if there is no requirement. */
   readonly memoryBytes: number | null;
 }
@@ -277,11 +282,12 @@ export interface RetryState {
   /** Attempts whose outcome is unknown because their task was lost. */
   forgotten: number;
   /**
-   * The job size that the call needs. `grown` counts the attempts that led to a larger job, which do not
-   * use up retries.
+   * The job size that the call needs. `grown` counts the attempts that led to a larger job or were crowded
+   * out, which do not use up retries.
    */
   size?: JobSize;
   grown: number;
+  crowdedOut?: number;
 }
 
 export const newRetryState = (): RetryState => ({
@@ -321,6 +327,11 @@ export class MapState {
   /** Outcomes that the user has not taken yet. */
   unconsumed = 0;
   slots: number = mapCoreLimits.slots;
+  /**
+   * Set once a call has been crowded out. `tasks` limits the tasks in flight. It rises when `patience` times as many
+   * have ended, which `fitted` counts.
+   */
+  crowding: { tasks: number; patience: number; fitted: number } | undefined;
   bytesPerCall = 0;
   /** The last few durations, in no order. */
   readonly durations: number[] = [];

@@ -41,6 +41,7 @@ import {
   LocalSender,
   type MapTask,
 } from "./map-cluster.js";
+import { MemoryShortage } from "./memory-shortage.js";
 import { OutcomeRecorder } from "./outcome-recorder.js";
 import { watchEdits } from "./script-edits.js";
 import { TaskDescriptions } from "./task-descriptions.js";
@@ -66,6 +67,7 @@ export class CallDispatcher {
   readonly #folder: RunSession | undefined;
   readonly #onResults: DispatchParts["onResults"];
   #sender: CallSender | undefined;
+  #shortage: MemoryShortage | undefined;
   #loop: TurnLoop<MapEvent, MapOutbox> | undefined;
   /** Why the calls were cancelled: a script was edited and not restored, or they repeat random numbers. */
   #stopError: ScriptEditedError | RepeatedDrawsError | undefined;
@@ -119,11 +121,14 @@ export class CallDispatcher {
     if (client && !client.session.isDask)
       this.descriptions = new TaskDescriptions({ idOf: task.idOf, inputsOf });
     const source = this.#definition.inputs.open();
+    const sharesMemory = Object(client?.session.cluster).sharesMemory === true;
+    this.#shortage = sharesMemory ? new MemoryShortage() : undefined;
     // Calls with individual requests cannot be batched, since a task has one size and one time limit.
     const rules = {
       ...this.#rules,
       ...(this.#definition.inputs.requests && { neverBatch: true }),
       isInProcess: client?.session.cluster instanceof InProcessCluster,
+      sharesMemory,
     };
     const state = new MapState(rules, this.#report.total - (this.#folder?.done.size ?? 0));
     const shouldValidate = process.env.ACME_VALIDATE === "1";
@@ -144,6 +149,7 @@ export class CallDispatcher {
           act: (out) => {
             if (out.cancel.length > 0) sender.cancel(out.cancel);
             this.descriptions?.onSent(out.send);
+            this.#shortage?.onSent(out.send);
             if (out.send.length > 0)
               sender.send(out.send, (index) => this.recorder.callArgs.get(index) as CallArgs);
             if (out.remaining !== null) sender.reportRemaining?.(out.remaining);
@@ -215,7 +221,8 @@ export class CallDispatcher {
     client: Client | undefined,
     onFatal: (error: unknown) => void,
   ): CallSender {
-    const onEvent = (event: MapEvent) => {
+    const onEvent = (reported: MapEvent) => {
+      const event = this.#shortage?.explain(reported) ?? reported;
       this.descriptions?.onEvent(event);
       if (event.type === "packed") {
         if (!this.hasStarted) this.ownJobs?.releaseIdle();

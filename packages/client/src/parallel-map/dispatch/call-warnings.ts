@@ -45,6 +45,11 @@ export class CallWarnings {
     this.#warnOnce(job, index, `was killed at a limit, and runs again in ${job}`);
   }
 
+  ofCrowdedOut(index: number): void {
+    const text = "was killed because memory ran out, and runs again with fewer calls beside it";
+    this.#warnOnce("crowded out", index, text);
+  }
+
   #warnOnce(kind: string, index: number, text: string): void {
     if (this.#warnedKinds.has(kind)) return;
     this.#warnedKinds.add(kind);

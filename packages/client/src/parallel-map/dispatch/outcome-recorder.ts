@@ -91,8 +91,9 @@ export class OutcomeRecorder {
     return this.#recordFailure({ index, status: "failed", attempts: 1, payload });
   }
 
-  recordRetry({ index, attempt, larger }: Retry): void {
+  recordRetry({ index, attempt, larger, isCrowdedOut }: Retry): void {
     this.#report.retried += 1;
+    if (isCrowdedOut) this.#warnings.ofCrowdedOut(index);
     if (larger === undefined) return;
     this.#folder?.recordLargerJob(index, attempt, larger);
     this.usages.kills.grown(this.#folder ? taskIdAt(this.#folder.calls, index) : index, larger);

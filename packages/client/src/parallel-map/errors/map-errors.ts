@@ -220,7 +220,7 @@ export function getErrorCode(error: Error): string | null {
   return systemErrorCode(error) ?? null;
 }
 
-/** Thrown when a call is killed for exceeding the memory or time limit of its batch job. */
+/** Thrown when a call is killed for exceeding the memory or time limit of its batch job, or this machine's memory. */
 export class CallKilledError extends AcmeError {
   readonly code = "CALL_KILLED";
   /** The limit that was exceeded. */
