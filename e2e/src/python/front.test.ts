@@ -169,6 +169,10 @@ itInSoak("replays the replicates of a stored pool in any order", { timeout: 600_
   expectFrontTests(pythonFor(context), "test_replay.Replicates"),
 );
 
+it("cancels the calls of a stored pool", { timeout: 600_000 }, (context) =>
+  expectFrontTests(pythonFor(context), isSoak ? "test_stored_pool" : "test_stored_pool.Quick"),
+);
+
 it("keeps the types of exceptions", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), isSoak ? "test_exceptions" : "test_exceptions.Pickles"),
 );

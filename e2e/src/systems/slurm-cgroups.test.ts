@@ -54,3 +54,17 @@ touch $1/$SLURM_ARRAY_TASK_ID`,
   expect(await folder.run("echo plain/* ours/*")).toEqual(["plain/1 plain/3 ours/1 ours/3"]);
   await expectEmptyQueue(folder);
 });
+
+it("lets local calls share what their cgroup has free", slow, async () => {
+  const folder = new UserFolder(shell);
+  // The script would ignore a kill of `dd` alone, and print a wrong size.
+  const call = `dd if=/dev/zero bs="$1"M count=1 status=none | { sleep 15; head -c 9 | wc -c; }`;
+  await folder.write("call.sh", call);
+  const map = "acme map --local --workers 3 --command 'bash call.sh {0}' --reads json -o out";
+  await folder.write("job.sh", `${map} --input 260,261,1,900 --on-error continue`);
+  const { stderr } = await folder.attempt("srun --mem=700 bash job.sh");
+  expect(stderr).toContain("memory ran out, and runs again with fewer calls beside it");
+  expect(stderr).toMatch(/killed while it used [\d.]+ MiB and ran alone, because no more of/);
+  expect(stderr).not.toContain("oom");
+  expect((await folder.values()).slice(0, 3)).toEqual([9, 9, 9]);
+});

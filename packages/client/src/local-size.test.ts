@@ -15,7 +15,10 @@ it.each([
   [{ memoryBytes: 10e9 }, 2, 2, 1],
   [{ memoryBytes: 1e9 }, 20, 20, 1],
 ])("%j with %s workers wanted: %i workers of %i slots", (needs, workers, nWorkers, slots) => {
-  expect(localSize({ needs, workers }, machine)).toEqual({ nWorkers, threadsPerWorker: slots });
+  const memoryLimit =
+    "memoryBytes" in needs ? Math.floor(machine.memoryBytes / nWorkers) : undefined;
+  const size = { nWorkers, threadsPerWorker: slots, memoryLimit };
+  expect(localSize({ needs, workers }, machine)).toEqual(size);
 });
 
 it("gives each worker GPUs of its own", () => {

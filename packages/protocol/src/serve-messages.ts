@@ -146,6 +146,8 @@ export interface PlaceRequest {
   readonly isTemporary?: boolean | undefined;
   /** True if only this machine needs a temporary folder. Otherwise it is in the working directory. */
   readonly isLocal?: boolean | undefined;
+  /** Takes the place of the working directory for that, if it exists. */
+  readonly parent?: string | undefined;
   /** True if the folder is for growing maps, and stays until `endMaps`. */
   readonly isHeld?: boolean | undefined;
 }
@@ -269,7 +271,7 @@ export type ServeRequest = {
   | { readonly op: "isLocal"; readonly options: Options }
   | { readonly op: "versionOfMap"; readonly map: PickledMap }
   | { readonly op: "finish"; readonly map: number }
-  | { readonly op: "interrupt" | "release" | "endJobs" | "endMaps" }
+  | { readonly op: "interrupt" | "release" | "endJobs" | "endMaps" | "withdraw" }
 );
 
 /** A result for Python. It is one pickle, or the datasets to which its recipe refers. */

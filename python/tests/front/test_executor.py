@@ -246,7 +246,7 @@ class Surroundings(InFolder):
             for data[0] in range(6):
                 futures.append(pool.submit(np.sum, data))
             self.assertEqual([one.result() for one in futures], list(range(6)))
-            until(lambda: len(list(Path().glob(".acme*/*.bin"))) == 1)
+            self.assertEqual(os.listdir(), [])
         self.assertEqual(os.listdir(), [])
 
     def test_a_lost_worker_costs_no_call(self):

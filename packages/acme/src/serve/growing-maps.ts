@@ -64,6 +64,11 @@ export class GrowingMaps {
     this.#maps.get(map)?.map.submit(withData);
   }
 
+  /** Resolves to the ids of the calls that the maps give back without having started them. */
+  async withdraw(): Promise<number[]> {
+    return (await Promise.all([...this.#maps.values()].map(({ map }) => map.withdraw()))).flat();
+  }
+
   /** Closes a map to further calls. The map that owns the shared cluster stays open until `end`. */
   finish({ map: id }: Request<"finish">): void {
     const { map } = this.#maps.get(id) ?? {};

@@ -132,6 +132,8 @@ class Session {
         return this.#place(request);
       case "grow":
         return this.growingMaps.grow(this.#withLines(request), signal);
+      case "withdraw":
+        return this.growingMaps.withdraw();
       case "endMaps":
         return this.growingMaps.end();
       case "isLocal":

@@ -29,6 +29,7 @@ import operator
 import os
 import sys
 import types
+import weakref
 from collections.abc import Callable
 from typing import Any
 
@@ -61,10 +62,12 @@ class _Later:
     """Pickles as a list that is built only when the pickler reaches it."""
 
     def __init__(self, make: Callable[[], list[Any]]) -> None:
-        self._make = make
+        # The pickler's memo holds this object, so a strong reference would be a cycle.
+        self._make = weakref.WeakMethod(make)
 
     def __reduce__(self) -> Any:
-        return list, (self._make(),)
+        make: Any = self._make()
+        return list, (make(),)
 
 
 @functools.cache

@@ -11,6 +11,7 @@ import marshal
 import pickle
 import sys
 import types
+import weakref
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -42,7 +43,8 @@ class Walk:
     def __init__(
         self, found: Fingerprints, pending: Any, outer: Sequence[dict[int, str]] = ()
     ) -> None:
-        self._found = found
+        # It has a walk of its own, and a cycle would keep the arguments alive.
+        self._found: Fingerprints = weakref.proxy(found)
         self._pending = pending
         self._outer = list(outer)
         self._known: dict[int, tuple[Any, str]] = {}

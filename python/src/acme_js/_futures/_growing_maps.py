@@ -7,14 +7,12 @@ processes need the same set-up.
 
 from __future__ import annotations
 
-import collections
 import contextlib
-import gc
 import itertools
 import os
 import sys
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import Future
 from typing import Any, NamedTuple
 
@@ -36,8 +34,6 @@ class _Map(NamedTuple):
     id: int
     key: tuple[str, str]
     origin: Origin
-    #: How often each call has been submitted.
-    repeats: collections.Counter[str]
     run: Run
 
 
@@ -55,11 +51,16 @@ class GrowingMaps:
         #: Held while calls are pickled and maps are begun.
         self._lock = threading.RLock()
         self._maps: list[_Map] = []
+        #: Those of them that ``stop`` has told the server to end.
+        self._stopped: list[_Map] = []
         self._runs = Runs(self._folder, self._stored, self._tags)
         self._ids = itertools.count()
         self._warnings: set[str] = set()
         self._queue: CallQueue = CallQueue(
-            server.options, server.tell, lambda call: server.buffers.release(call.pickled.files)
+            server.options,
+            server.tell,
+            lambda call: server.buffers.release(call.pickled.files),
+            server.ask,
         )
 
     def submit(
@@ -69,13 +70,14 @@ class GrowingMaps:
 
         All rows have the same keywords. Each call is a task, whatever the ``chunksize``.
         """
-        with _freeing_cycles(), self.server.sharing.active():
+        with self.server.sharing.active():
             return self._submit(function, name, _calls_of(function, rows))
 
     def _submit(self, function: Callable[..., Any], name: str, calls: Calls) -> list[Future[Any]]:
         with self._lock:
             if self._queue.lost is not None:
                 raise self._queue.lost
+            self._settle_runs()
             # Node starts while the first calls are pickled.
             self.server.connect()
             used, stored = self._used_generators, self._stored
@@ -106,9 +108,27 @@ class GrowingMaps:
 
     def stop(self) -> None:
         """Cancels the calls that wait, and stops those that run."""
-        self._queue.cancel_waiting()
+        self._queue.cancel_waiting(withdraws=False)
         if self._queue.has_sent_calls:
+            self._stopped = list(self._maps)
             self.server.tell({"op": "interrupt"})
+
+    def _settle_runs(self) -> None:
+        """After an interrupt, lets the next calls find the results of the work that it has cut."""
+        # A callback would wait for itself.
+        if self._stopped and not self.is_own_thread():
+            stopped, self._stopped = self._stopped, []
+            self._queue.wait_until_stopped([one.id for one in stopped])
+            for growing in stopped:
+                self._maps.remove(growing)
+                self._runs.release(growing.run)
+        if self._queue.was_interrupted:
+            self._queue.was_interrupted = False
+            for growing in self._maps:
+                growing.run.forget_recent(self._queue.open_identities())
+        elif not self._queue.open:
+            for growing in self._maps:
+                growing.run.note_idle()
 
     def close(self) -> None:
         """Waits for all calls, finishes the runs, and gives up the workers.
@@ -157,7 +177,7 @@ class GrowingMaps:
         batch.pickled.run_parts = run.parts
         batch.pickled.adopt(stored, self._folder, {})
         number = self._begin(batch, run)
-        self._maps.append(_Map(number, key, batch.origin(), collections.Counter(), run))
+        self._maps.append(_Map(number, key, batch.origin(), run))
         return self._maps[-1]
 
     def _begin(self, batch: Batch, run: Run) -> int:
@@ -170,10 +190,9 @@ class GrowingMaps:
         return server.grow(request, {"outputDir": place["folder"]}, has_output=False)
 
     def _numbered(self, growing: _Map, pickled: PickledCall, batch: Batch) -> Call:
-        repeat = growing.repeats[pickled.identity]
-        growing.repeats[pickled.identity] += 1
+        repeat, future = growing.run.next_repeat(pickled.identity), self._queue.new_future()
         number, folder, names = next(self._ids), self.server.buffers.folder, batch.calls.positional
-        return Call(number, growing.id, batch.name, pickled, names, repeat, folder, Future())
+        return Call(number, growing.id, batch.name, pickled, names, repeat, folder, future)
 
 
 def _calls_of(function: Callable[..., Any], rows: Sequence[Row]) -> Calls:
@@ -183,20 +202,3 @@ def _calls_of(function: Callable[..., Any], rows: Sequence[Row]) -> Calls:
     columns = dict(zip(positional, map(Column, map(list, values)), strict=True))
     columns.update({name: Column([one] * len(rows)) for name, one in keywords.items()})
     return Calls.of_columns(columns, positional, len(rows))
-
-
-@contextlib.contextmanager
-def _freeing_cycles() -> Iterator[None]:
-    """Frees the reference cycles that the block creates, as soon as it ends.
-
-    Fingerprints refer to each other and to the arguments, which a program expects to be freed.
-    Pausing the collector keeps them in the youngest generation, whose collection is quick.
-    """
-    was_enabled = gc.isenabled()
-    gc.disable()
-    try:
-        yield
-    finally:
-        if was_enabled:
-            gc.enable()
-        gc.collect(0)

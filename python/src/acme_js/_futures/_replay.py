@@ -8,10 +8,11 @@ an edit stops the replay, and ``accept_new_code`` keeps the results of equal var
 
 from __future__ import annotations
 
+import collections
 import os
 import re
 import types
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import Any, NamedTuple
 
 from _acme.pickling import definitions
@@ -50,11 +51,29 @@ class Record(NamedTuple):
 class Run:
     """One run of a stored pool."""
 
-    def __init__(self, name: str, record: Record, parts: Parts) -> None:
+    def __init__(
+        self, name: str, record: Record, parts: Parts, repeats: collections.Counter[str]
+    ) -> None:
         self.name, self.record = name, record
         #: What Node compares as the run's code.
         self.parts = parts
         self._variants: dict[str, Variant] = {}
+        #: How often each call has been submitted, in all and since the pool was last idle.
+        self._repeats, self._recent = repeats, collections.Counter[str]()
+
+    def next_repeat(self, identity: str) -> int:
+        """Numbers the equal calls."""
+        self._repeats[identity] += 1
+        self._recent[identity] += 1
+        return self._repeats[identity] - 1
+
+    def note_idle(self) -> None:
+        self._recent.clear()
+
+    def forget_recent(self, unfinished: Collection[str] = ()) -> None:
+        """Lets work that was interrupted find its finished results when it is submitted again."""
+        self._repeats.subtract({k: x for k, x in self._recent.items() if k not in unfinished})
+        self._recent.clear()
 
     def variant_of(self, batch: Batch) -> Variant:
         whole = _digest(batch.pickled.code_parts)
@@ -101,6 +120,7 @@ class Runs:
         self._folder, self._stored, self._tags = folder, stored, tags
         self._environment = dict(os.environ)
         self._taken: set[str] = set()
+        self._repeats: dict[str, collections.Counter[str]] = {}
 
     def choose(self, batch: Batch) -> tuple[Run, Stored | None]:
         """Returns the run for a batch that no open run suits, and the function that it has."""
@@ -129,7 +149,13 @@ class Runs:
         if record.code or parts is None:
             # Workers see from this name whether there is an initializer.
             parts = record.code | ({INITIALIZER: "given"} if INITIALIZER in now.values else {})
-        return Run(name, record, parts), stored
+        repeats = self._repeats.setdefault(name, collections.Counter())
+        return Run(name, record, parts, repeats), stored
+
+    def release(self, run: Run) -> None:
+        """Lets a later batch choose a run that was interrupted."""
+        run.forget_recent()
+        self._taken.remove(run.name)
 
     def _names_in_folder(self, name: str) -> list[str]:
         numbers = {1}

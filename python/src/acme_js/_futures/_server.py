@@ -6,7 +6,6 @@ import binascii
 import contextlib
 import functools
 import os
-import shutil
 import sys
 from collections.abc import Callable
 from typing import Any
@@ -46,16 +45,17 @@ class Server:
         self._display, self._on_events, self._handler = display, on_events, handler
         self.options = {"python": sys.executable, **for_node(options)}
         self.options |= {"onError": "continue", "keepsJobs": True}
-        is_stored = bool(self.options.pop("outputDir", None))
+        folder = self.options.pop("outputDir", None)
+        folder = folder and os.path.abspath(os.path.expanduser(folder))
         #: Takes what is to be undone at the end.
         self.ending = contextlib.ExitStack()
         #: To be active whenever something is pickled for the pool.
-        self.sharing = Sharing(is_stored, self._is_local)
+        self.sharing = Sharing(bool(folder), self._is_local)
         self.ending.callback(self.sharing.close)
         self._channel: Channel | None = None
         #: Whether the workers are those of a cluster that other machines may have joined.
         self._has_remote_cluster = False
-        self.buffers = BufferFiles(lambda: self.place(isTemporary=True)["objects"])
+        self.buffers = BufferFiles(self._is_local, lambda wish: self.place(**wish), folder)
 
     @property
     def is_connected(self) -> bool:
@@ -132,13 +132,7 @@ class Server:
 
     @functools.cached_property
     def _results_folder(self) -> str:
-        """Where workers leave large results. One that cannot write there sends them instead.
-
-        It exists before any is known to be large, so it is in the working directory, where the
-        program would see it, only if workers may be on other machines.
-        """
-        may_use_jobs = any(map(shutil.which, ("sbatch", "qsub")))
-        is_local = self.options.get("local") or not (self._has_remote_cluster or may_use_jobs)
+        """Where workers leave large results. One that cannot write there sends them instead."""
         with contextlib.suppress(AcmeError):
-            return str(self.place(isTemporary=True, isLocal=is_local)["objects"])
+            return self.buffers.new_folder()
         return ""

@@ -8,6 +8,7 @@ their ``archive.py``, which describes the layers.
 from __future__ import annotations
 
 import copy
+import functools
 import hashlib
 import importlib
 import io
@@ -88,14 +89,16 @@ class ArchiveWriter:
         classes = [kind for one in kinds if len(one) == 1 for kind in one]
         classes = [kind for kind in classes if id(kind) in self.fingerprinted]
         start = (*initializer, *surroundings.set_up.steps)
-        process = _Layer(self, _after(state.steps(), start))
+        # This writer keeps the two layers, and a cycle would keep the arguments alive.
+        writer = weakref.proxy(self)
+        process = _Layer(writer, _after(state.steps(), start))
         # Subclasses come first, so that they are made in the order of their definitions.
         whole = {"subclasses": surroundings.subclasses, "function": function}
         whole.update(arguments=arguments, classes=classes, in_texts=surroundings.functions)
         # Listed here, a generator is found by workers however deep it is in an argument.
         lists = {"generators": generators, "order": list(columns)}
         self._shared = _after(state.links(), {**whole, **lists})
-        shared = _Layer(self, self._shared, [process])
+        shared = _Layer(writer, self._shared, [process])
         self.layers = [process, shared]
         self._archive.add("process", self._data_of(process))
         self._archive.add("shared", self._data_of(shared))
@@ -201,7 +204,7 @@ class _Layer(pickler.Pickler):
         self._above = above
         self.file = io.BytesIO()
         self.buffers: list[pickle.PickleBuffer] = []
-        super().__init__(self.file, self._stays_inside)
+        super().__init__(self.file, functools.partial(_stays_inside, self.buffers))
         self.stand_ins = archive.stand_ins
         if self._is_long_and_plain(value):
             pickle.dump(value, self.file, 5)
@@ -228,11 +231,6 @@ class _Layer(pickler.Pickler):
             for key, (_, one) in self.objects.items()
             if key in self._archive.fingerprinted or has_identity(one)
         }
-
-    def _stays_inside(self, buffer: pickle.PickleBuffer) -> bool:
-        if buffer.raw().nbytes >= SEPARATE_BYTES:
-            self.buffers.append(buffer)
-        return buffer.raw().nbytes < SEPARATE_BYTES
 
     def persistent_id(self, value: Any) -> tuple[int, int] | None:
         for number, layer in enumerate(self._above):
@@ -282,6 +280,13 @@ class _Layer(pickler.Pickler):
             state = value.__reduce_ex__(5)[2]
             return getattr, home, state, None, None, pickler.helper("set_state")
         return _reducers.reduce(value) or super().reducer_override(value)
+
+
+def _stays_inside(buffers: list[pickle.PickleBuffer], buffer: pickle.PickleBuffer) -> bool:
+    """As a method, it would make a cycle of its layer, which then kept the arguments alive."""
+    if buffer.raw().nbytes >= SEPARATE_BYTES:
+        buffers.append(buffer)
+    return buffer.raw().nbytes < SEPARATE_BYTES
 
 
 def _after(steps: list[Any], value: Any) -> Any:

@@ -291,13 +291,17 @@ def _holds(condition: Condition, scope: Scope, position: int) -> bool | None:
 
 
 def program_stack() -> Iterator[types.FrameType]:
-    """The frames of the main thread and then of this one, from the outermost on."""
-    frames = sys._current_frames()
-    for thread in dict.fromkeys([threading.main_thread().ident, threading.get_ident()]):
+    """The frames of the main thread and then of this one, from the outermost on.
+
+    Ours are left out. One that held itself would be a cycle, and keep its callers' values alive.
+    """
+    is_main = threading.current_thread() is threading.main_thread()
+    main = None if is_main else sys._current_frames().get(threading.main_thread().ident or 0)
+    for frame in main, sys._getframe().f_back:
         stack: collections.deque[types.FrameType] = collections.deque()
-        frame = frames.get(thread or 0)
         while frame is not None:
-            stack.appendleft(frame)
+            if not str(frame.f_globals.get("__name__")).startswith("acme_js."):
+                stack.appendleft(frame)
             frame = frame.f_back
         yield from stack
 

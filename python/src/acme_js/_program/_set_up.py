@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import ast
 import copy
+import functools
 import inspect
 import re
 import sys
@@ -87,7 +88,7 @@ class SetUp:
         self.unsent: list[str] = []
         #: The statements that may set up a library, whether or not they have run.
         self._candidates: list[tuple[_Chain, ast.expr, _Maker, Event]] = []
-        self.history = history = History(self._is_repeated)
+        self.history = history = History(functools.partial(_is_repeated, found))
         history.add_program()
         # Decide on all steps first, since fingerprinting one adds to the modules that are reached.
         steps = [*_resolvers(reach), *self._steps_in(history, set()), *_additions(found)]
@@ -124,11 +125,6 @@ class SetUp:
             name = call_settings.setting_name(step.role, step.library)
             self.call_settings[name] = joined([self.call_settings.get(name, ""), digest])
 
-    def _is_repeated(self, function: types.FunctionType) -> bool:
-        is_sent = id(function) in self._found.definitions or id(function) in self._found.imported
-        is_named = function.__module__ != "__main__" and function.__name__ in self._found.mentioned
-        return is_sent or is_named
-
     def _steps_in(self, history: History, seen: set[str]) -> Iterator[_Step]:
         imports: dict[str, None] = {}
         for event in history.events:
@@ -148,11 +144,16 @@ class SetUp:
     def _steps_of_import(self, name: str, seen: set[str]) -> Iterator[_Step]:
         """Repeats the import of a module that only the program uses, if it sets up a library."""
         if name not in self._reach:
-            history = History(self._is_repeated)
+            history = History(functools.partial(_is_repeated, self._found))
             history.add_module(sys.modules[name])
             steps = sorted(self._steps_in(history, seen), key=lambda one: one.role != OF_ALL)
             for step in steps[:1]:
                 yield _Step(step.library, f"import {name}", f"import {name}", {}, role=step.role)
+
+
+def _is_repeated(found: Fingerprints, function: types.FunctionType) -> bool:
+    is_sent = id(function) in found.definitions or id(function) in found.imported
+    return is_sent or (function.__module__ != "__main__" and function.__name__ in found.mentioned)
 
 
 def _names_in(function: Any, names: set[str]) -> set[str]:

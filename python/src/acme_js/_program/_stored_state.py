@@ -63,7 +63,7 @@ class StoredState:
         self._variables = {Place.of(*k): x for k, x in sorted(self.reach.variables.items())}
         for place, before in self._as_imported().items():
             self.changes += self._differences(place, self._variables[place], before)
-        self.changes = [one for one in self.changes if not self._is_made_by_workers(one)]
+        self.changes = [x for x in self.changes if not (_is_ours(x) or self._is_made_by_workers(x))]
         if self.changes:
             self._add_derived()
             self._add_aliases()
@@ -333,6 +333,14 @@ class StoredState:
 
     def _is_copied(self, value: Any) -> bool:
         return not (generators.kind_of(value) or self._modules.home_of(value) or is_constant(value))
+
+
+def _is_ours(change: Change) -> bool:
+    """Whether our backend has added it to joblib, which counts as the user's outside a site."""
+    if change.place.module.partition(".")[0] != "joblib":
+        return False
+    scope = getattr(change.value, "__globals__", {})
+    return scope.get("__name__", getattr(change.value, "__module__", None)) == "acme_js.joblib"
 
 
 def _may_read_context(file: ModuleFile, name: str) -> bool:

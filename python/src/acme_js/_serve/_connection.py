@@ -167,7 +167,10 @@ class Connection:
         if op == "interrupt":
             return {}
         if op not in MAP_REQUESTS:
-            return {"cwd": os.getcwd()}
+            # A pool must be able to end although its working directory was deleted.
+            with contextlib.suppress(FileNotFoundError):
+                return {"cwd": os.getcwd()}
+            return {}
         now = inherited_variables()
         self._changed_names.update(name for name, _ in now.items() ^ self._first_variables.items())
         changes = {name: now.get(name) for name in self._changed_names}

@@ -35,6 +35,9 @@ const isSaturated = (state: MapState, count: number, bytes: number): boolean =>
 export function sendableTaskCount(turn: Turn): number {
   const { state } = turn;
   const { pilotCalls, tasksPerSlot, tasksAtLeast } = mapCoreLimits;
+  // A task that waits for a slot cannot be withdrawn, and on one machine a single spare keeps all slots busy.
+  if (state.rules.hasRounds && state.rules.sharesMemory)
+    return usableSlots(state) + 1 - state.tasks.size;
   if (isPilot(turn)) {
     return Math.max(pilotCalls - state.finishedAttempts, 2 * usableSlots(state)) - state.tasks.size;
   }

@@ -80,6 +80,8 @@ export const mapCoreLimits = Object.freeze({
   crowdedOutTimes: 12,
   /** The most rounds of tasks that must fit before one more runs at once. The number doubles with each kill. */
   patience: 32,
+  /** How long withdrawing waits for batches. One that has begun returns its calls well before that. */
+  withdrawMs: 2_000,
   /** The interval for reporting the remaining work to the scheduler. A report expires after five intervals. */
   remainingMs: 1_000,
   /** The number of recent call durations that are kept. */

@@ -115,6 +115,8 @@ export type MapEvent =
       /** How often that has happened in jobs of this size, also under earlier coordinators. */
       lostAttempts?: number | undefined;
     }
+  /** Asks for the calls that have not started. They leave the map without an outcome. */
+  | { type: "withdraw" }
   /** The user has consumed `count` outcomes. */
   | { type: "taken"; count: number }
   /** The remaining calls are no longer needed. */
@@ -172,6 +174,8 @@ export class MapOutbox {
   remaining: RemainingTasks | null = null;
   retries: Retry[] = [];
   outcomes: Outcome[] = [];
+  /** The answer to `withdraw`. */
+  withdrawn: number[] | null = null;
   /** The number of calls to read from the input source and report with `arrived`. */
   pull = 0;
   /** Set once, in the step that ends the map. */
@@ -332,6 +336,8 @@ export class MapState {
    * have ended, which `fitted` counts.
    */
   crowding: { tasks: number; patience: number; fitted: number } | undefined;
+  /** Set while no tasks are sent; see `withdrawing.ts`. */
+  withdrawing: { readonly untilMs: number; readonly indexes: number[] } | undefined;
   bytesPerCall = 0;
   /** The last few durations, in no order. */
   readonly durations: number[] = [];

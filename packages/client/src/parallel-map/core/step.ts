@@ -2,7 +2,7 @@
 //
 // Invariants:
 // - An unfinished call is in exactly one of `waiting`, `neverBatch`, `returned`, `delayed` and `tasks`.
-// - A call gets exactly one outcome, unless the map stops early. A failed call is retried in its own task.
+// - A call gets exactly one outcome, unless it is withdrawn or the map stops. A failed call is retried in its own task.
 // - Inputs are read only while unfinished calls and unconsumed outcomes are below the in-flight limit.
 // - Once the map has ended, no call is open and all events are ignored.
 //
@@ -28,6 +28,7 @@ import {
   newRetryState,
   type Turn,
 } from "./state.js";
+import { beginWithdrawing, withdraw } from "./withdrawing.js";
 
 /**
  * Applies events to the state and writes the resulting actions to `out`. Synchronous and deterministic.
@@ -44,6 +45,8 @@ export function step(
   const turn: Turn = { state, nowMs, out };
   for (const event of events) if (state.end === null) apply(turn, event);
   if (state.end !== null) return;
+  withdraw(turn);
+  if (state.withdrawing !== undefined) return;
   if (state.sourceEnded && countOpenCalls(state) === 0) {
     state.end = "complete";
     out.end = "complete";
@@ -96,6 +99,9 @@ function apply(turn: Turn, event: MapEvent): void {
       return;
     case "killed":
       onKilled(turn, event);
+      return;
+    case "withdraw":
+      beginWithdrawing(turn);
       return;
     case "taken":
       state.unconsumed -= event.count;

@@ -2,10 +2,11 @@
 // their arguments, sends them as the core (the state machine in `core/step.ts`) decides, and passes each
 // outcome to `outcome-recorder.ts`.
 
-import { ScriptEditedError, type SubmittedScripts } from "@acme/calls";
+import { FileOverwrittenError, ScriptEditedError, type SubmittedScripts } from "@acme/calls";
 import { InProcessCluster } from "@acme/cluster";
 import { TurnLoop } from "@acme/comm";
 import { mapOfKey } from "@acme/protocol";
+import { type Deferred, deferred } from "@acme/runtime";
 import type { Client } from "../../client.js";
 import { getPythonInfo } from "../../python/python-function.js";
 import type { BatchJobs } from "../../target.js";
@@ -58,6 +59,8 @@ export class CallDispatcher {
   descriptions: TaskDescriptions | undefined;
   /** The batch jobs that were started for this map and end with it. */
   ownJobs: BatchJobs | undefined;
+  /** Set if values that a growing map has delivered turn out to be doubtful. The map must end with it. */
+  lateError: Error | undefined;
   readonly recorder: OutcomeRecorder;
   readonly #warnings: CallWarnings;
   readonly #definition: MapDefinition;
@@ -67,6 +70,7 @@ export class CallDispatcher {
   readonly #folder: RunSession | undefined;
   readonly #onResults: DispatchParts["onResults"];
   #sender: CallSender | undefined;
+  #withdrawal: Deferred<readonly number[]> | undefined;
   #shortage: MemoryShortage | undefined;
   #loop: TurnLoop<MapEvent, MapOutbox> | undefined;
   /** Why the calls were cancelled: a script was edited and not restored, or they repeat random numbers. */
@@ -133,6 +137,8 @@ export class CallDispatcher {
     const state = new MapState(rules, this.#report.total - (this.#folder?.done.size ?? 0));
     const shouldValidate = process.env.ACME_VALIDATE === "1";
     const cancel = () => this.#loop?.post({ type: "cancel" });
+    const { growing } = this.#definition.inputs;
+    if (growing) growing.withdrawFromMap = () => this.#withdraw();
     const unwatch = task.scripts && this.#watchEdits(task.scripts);
     const unwatchStarts = watchStarts(this.#definition, this.#folder, this.#printer);
     try {
@@ -155,6 +161,7 @@ export class CallDispatcher {
             if (out.remaining !== null) sender.reportRemaining?.(out.remaining);
             for (const retry of out.retries) this.recorder.recordRetry(retry);
             if (out.outcomes.length > 0) this.#deliver(out.outcomes);
+            if (out.withdrawn !== null) this.#onWithdrawn(out.withdrawn);
             if (out.pull > 0)
               source.read(out.pull, (chunk) => this.#checkInputs(chunk, reject)).catch(reject);
             if (out.end === null) return;
@@ -176,9 +183,23 @@ export class CallDispatcher {
       unwatchStarts?.();
       this.#folder?.setWaitReason(this.#stopError?.message);
       this.#loop?.stop();
+      if (growing) growing.withdrawFromMap = undefined;
+      this.#onWithdrawn([]);
       await this.#sender?.close();
       await source.close();
     }
+  }
+
+  #withdraw(): Promise<readonly number[]> {
+    this.#withdrawal ??= deferred();
+    this.#loop?.post({ type: "withdraw" });
+    return this.#withdrawal.promise;
+  }
+
+  #onWithdrawn(positions: readonly number[]): void {
+    for (const position of positions) this.recorder.callArgs.delete(position);
+    this.#withdrawal?.resolve(positions);
+    this.#withdrawal = undefined;
   }
 
   /** @throws NoClusterError if a call fits on no worker */
@@ -319,13 +340,8 @@ export class CallDispatcher {
   /** Fails calls whose results turn out to come from a file that another call was writing. */
   revoke(positions: readonly number[]): void {
     const failures = positions.map((index) => this.recorder.revoke(index));
-    // The futures of a growing map have their values already.
-    if (this.#definition.inputs.growing) {
-      const calls = this.recorder.nameCalls(positions);
-      this.#printer.warnOfResults(
-        `${calls} read back a file that other calls wrote, and may be wrong`,
-      );
-    } else this.#onResults(failures);
+    if (!this.#definition.inputs.growing) this.#onResults(failures);
+    else this.lateError = revokedFuturesError(this.recorder.nameCalls(positions));
   }
 
   #deliver(outcomes: readonly Outcome[]): void {
@@ -336,4 +352,10 @@ export class CallDispatcher {
     const { done, failed, resumed, total } = this.#report;
     this.#definition.options.onProgress?.({ done: done + failed, failed, resumed, total });
   }
+}
+
+function revokedFuturesError(calls: string): Error {
+  const error = new FileOverwrittenError(undefined, false);
+  const pythonMessage = `do not use what the futures of ${calls} have returned: ${error.pythonMessage}`;
+  return Object.defineProperty(error, "pythonMessage", { value: pythonMessage });
 }

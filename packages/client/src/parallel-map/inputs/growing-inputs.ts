@@ -10,6 +10,8 @@ export class GrowingSource implements CallReader {
   readonly #sizes = new CallSizes();
   readonly #waiting: (readonly [position: number, CallArgs])[] = [];
   #onChunk: ((chunk: InputChunk) => void) | undefined;
+  /** Set by the running map. Resolves to the positions of the calls that it has read, and now gives back. */
+  withdrawFromMap: (() => Promise<readonly number[]>) | undefined;
   #requestedCount = 0;
   #isEnded = false;
 
@@ -33,6 +35,12 @@ export class GrowingSource implements CallReader {
   add(calls: readonly (readonly [position: number, CallArgs])[]): void {
     for (const call of calls) this.#waiting.push(call);
     this.#deliver();
+  }
+
+  /** Takes back the calls that have not started, as far as possible. Resolves to their positions. */
+  async withdraw(): Promise<number[]> {
+    const unread = this.#waiting.splice(0).map(([position]) => position);
+    return [...((await this.withdrawFromMap?.()) ?? []), ...unread];
   }
 
   /** Says that no further call will come. */

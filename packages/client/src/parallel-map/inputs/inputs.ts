@@ -319,7 +319,7 @@ export interface Inputs {
   /** Starts reading the per-call arguments from the first call. */
   open(): CallReader;
   /** Present if calls are submitted while the map runs. They are then found by their keys, not by position. */
-  readonly growing?: (CallReader & { readonly firstCount: number }) | undefined;
+  readonly growing?: GrowingReader | undefined;
   /**
    * Returns the per-call arguments at position `i`.
    *
@@ -372,4 +372,10 @@ function requireValues({ name, values }: Column): NonNullable<Column["values"]> 
   throw new ArgumentError(
     `${name} is read only while the map runs: its values are not known in advance`,
   );
+}
+
+/** What a map needs of `GrowingSource`. */
+interface GrowingReader extends CallReader {
+  readonly firstCount: number;
+  withdrawFromMap: (() => Promise<readonly number[]>) | undefined;
 }

@@ -77,6 +77,16 @@ export class GrowingMap implements Growth {
     void this.#submissions.then(() => this.#ids.size === 0 && this.#lines?.close());
   }
 
+  /** Takes back the calls that have not started, as far as possible. Resolves to their ids. */
+  async withdraw(): Promise<number[]> {
+    await Promise.race([this.#submissions, this.ended.catch(() => {})]);
+    return (await this.#source.withdraw()).map((position) => {
+      const id = this.#ids.get(position) as number;
+      this.#ids.delete(position);
+      return id;
+    });
+  }
+
   /** Says that no further call will come. */
   finish(): void {
     void this.#submissions.then(() => {

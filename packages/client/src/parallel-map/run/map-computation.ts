@@ -327,6 +327,7 @@ export class MapComputation {
       continues,
       revoke: (positions) => this.#dispatcher?.revoke(positions),
     });
+    if (this.#dispatcher?.lateError) throw this.#dispatcher.lateError;
   }
 
   /** Like `#close`, but returns the error, since throwing in a `finally` block would hide an earlier error. */

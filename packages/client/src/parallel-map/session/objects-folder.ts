@@ -56,7 +56,7 @@ export interface ObjectsFolder {
 /** @internal @throws OutputFolderError, RunFolderLinkError, RunInUseError, RunDetachedError */
 export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsFolder> {
   const { outputDir, cleanupThresholdDays, isTemporary } = request;
-  if (isTemporary) return makeTemporaryFolder(request.isLocal ? tmpdir() : ".");
+  if (isTemporary) return makeTemporaryFolder(request.isLocal ? tmpdir() : (request.parent ?? "."));
   const notes = outputDir ? [] : await removeOldRunFolders(cleanupThresholdDays, "python");
   for (const note of notes) standardError.write(`acme: ${note}\n`);
   const folder = await makeRunFolder(outputDir);

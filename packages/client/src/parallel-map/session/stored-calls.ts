@@ -20,7 +20,7 @@ import type { RunSession } from "./run-session.js";
 
 export class StoredCalls {
   readonly #session: RunSession;
-  /** The positions that earlier sessions have given out, by key. */
+  /** The positions that have been given out, by key. */
   readonly #positions = new Map<string, number>();
   readonly #values: PythonValues;
   /** The change times of the paths that have been looked at since the plan. */
@@ -62,6 +62,8 @@ export class StoredCalls {
         labels,
         variables: variables ? withoutSecrets(variables) : undefined,
       });
+      // A call that was withdrawn comes again.
+      this.#positions.set(key, this.#nextPosition);
       return this.#nextPosition++;
     });
     if (lines.length > 0) appendSubmitted(paths, lines, { syncs: origin.fsync });
