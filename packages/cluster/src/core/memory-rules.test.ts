@@ -1,3 +1,4 @@
+// Which process the guard ends as memory runs out, and when it ends none.
 import { expect, it } from "vitest";
 import { decide, type MemoryUser, newGuardState, nextLookMs } from "./memory-rules.js";
 

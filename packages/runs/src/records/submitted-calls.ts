@@ -54,7 +54,7 @@ export function appendSubmitted(
   }
 }
 
-/** The arguments of the calls and the variables that differ between them, for display. Undefined if no call is listed. */
+/** The calls' arguments and the variables that differ, for display. Undefined if no call is listed. */
 export function submittedArguments(paths: RunPaths): TakenEntries | undefined {
   const columns = new Map<string, TakenEntries["entries"][number]>();
   const lines = [...readSubmitted(paths)];
