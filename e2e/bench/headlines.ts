@@ -11,7 +11,7 @@ import { notebookSuite } from "./notebook-section.js";
 import { originOf } from "./origin.js";
 import { type Sections, sectionOf } from "./own-suite.js";
 import { sbatchSuite } from "./sbatch-section.js";
-import { everydaySuite, storageSuite } from "./storage-section.js";
+import { everydaySuite, poolsSuite, storageSuite } from "./storage-section.js";
 import { format, medianIn, timesBetter, unitOf } from "./table.js";
 
 /** `itsFigure` is given if the peer's figure has another name than acme's. */
@@ -88,7 +88,14 @@ export const headlineWorkloads: readonly string[] = [
   ...new Set([...jobs, ...costs, ...overheads].map(([, workload]) => workload)),
 ];
 
-const ownSuites = [everydaySuite, storageSuite, notebookSuite, joblibSuite, sbatchSuite];
+const ownSuites = [
+  everydaySuite,
+  poolsSuite,
+  storageSuite,
+  notebookSuite,
+  joblibSuite,
+  sbatchSuite,
+];
 
 const recordedSuites = [
   { record: "bench", workloads: headlineWorkloads } as const,

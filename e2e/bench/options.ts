@@ -12,7 +12,7 @@ const newestNode = 26;
 export const usage = `Usage: pnpm bench [suite or workload …] [options]
 
 Runs the workloads on each system in turn, prints their tables, and renews them in e2e/results.
-Without a name it runs the suites "headlines", "everyday", "storage", "notebook", "joblib" and "sbatch".
+Without a name it runs the suites "headlines", "everyday", "pools", "storage", "notebook", "joblib" and "sbatch".
 Each renews its part of docs/benchmarks.md, and its rows in the README if it has any.
 The figures of such a suite are from one run, so a part of it only prints.
 
@@ -62,7 +62,7 @@ export function parseOptions(args: readonly string[]) {
   const names =
     positionals.length > 0
       ? positionals
-      : ["headlines", "everyday", "storage", "notebook", "joblib", "sbatch"];
+      : ["headlines", "everyday", "pools", "storage", "notebook", "joblib", "sbatch"];
   const workloads = [...new Set(names.flatMap((name) => workloadsNamed(name, quick)))];
   const reps = countOf("--reps", values.reps) ?? (quick ? 1 : fullRepetitions);
   const otherReps = countOf("--other-reps", values["other-reps"]) ?? reps;

@@ -8,7 +8,7 @@ export type Sections = ReadonlyMap<string, string>;
 
 export interface OwnSuite {
   /** Also that of its place in the page, and of its record after `bench-`. */
-  readonly name: "everyday" | "joblib" | "notebook" | "sbatch" | "storage";
+  readonly name: "everyday" | "joblib" | "notebook" | "pools" | "sbatch" | "storage";
   readonly workloads: readonly string[];
   /** What follows the line on when and where it was measured. */
   paragraphs(sections: Sections): string[];

@@ -1,5 +1,5 @@
-// The sections of docs/benchmarks.md on maps that store their results, made from the records of the
-// suites `everyday` and `storage`.
+// The sections of docs/benchmarks.md on local maps and pools, made from the records of the suites
+// `everyday`, `pools` and `storage`.
 // Measures nothing, and reads no file.
 import { alignedTable } from "#e2e/harness/summary.js";
 import { measuredMedian, type OwnSuite, type Sections } from "./own-suite.js";
@@ -59,7 +59,6 @@ const everyday: readonly Comparison[] = [
   [laterMap, "small-maps", later, ["ACME", "dask", later]],
   [laterFits, "small-fits", later, ["ACME", "dask", later]],
   [laterFits, "small-fits", later, [joblib[0], "joblib", later]],
-  ["8 calls of an `Executor`, not stored", "small-batches", later, ["joblib", "joblib", later]],
   [
     "Python, 500 tiny results from the shell",
     "storage-tiny",
@@ -72,6 +71,17 @@ const everyday: readonly Comparison[] = [
   ...inBothLanguages(small, "", floor),
   ["Python, a call prints 1 GB (CPU time)", "printing", cpu, ["into a file", "floor", cpu]],
 ];
+
+const poolJobs: readonly Comparison[] = Object.entries({
+  batch: "a batch of 8 calls",
+  submits: "2,000 submits",
+  map: "a map of 20,000",
+  results: "40 results of 16 MB",
+  arguments: "40 arguments of 16 MB",
+}).flatMap(([job, what]) => [
+  [what, "pool-jobs", `${job} (s)`, ["`ProcessPoolExecutor`", "floor", `${job} (s)`]],
+  [what, "pool-jobs", `${job} (s)`, ["loky", "joblib", `${job} (s)`]],
+]);
 
 function rowsOf(sections: Sections, comparisons: readonly Comparison[]): string[][] {
   // A record may be older than a workload.
@@ -120,4 +130,10 @@ export const everydaySuite: OwnSuite = {
   name: "everyday",
   workloads: [...new Set(everyday.map(([, workload]) => workload))],
   paragraphs: (sections) => [tableOf(sections, everyday)],
+};
+
+export const poolsSuite: OwnSuite = {
+  name: "pools",
+  workloads: ["pool-jobs"],
+  paragraphs: (sections) => [tableOf(sections, poolJobs)],
 };

@@ -50,24 +50,11 @@ def with_acme_js(work: Work, folder: str) -> list[int]:
     return list(pmap.results)
 
 
-def without_storing(system: str) -> Callable[[Work, str], list[int]]:
-    if system == "joblib":
-        from joblib import Parallel, delayed
-
-        return lambda work, _: list(Parallel(2)(delayed(work)(x) for x in INPUTS))
-    from acme_js import Executor
-
-    executor = Executor(2)
-    return lambda work, _: list(executor.map(work, INPUTS))
-
-
 def main(loop: dict[str, Any]) -> None:
     system, work = loop["system"], {"double": double, "fit": fit}[loop["work"]]
     folder = tempfile.mkdtemp(prefix="out-", dir=".")
     run_map: Callable[[Work, str], list[int]]
     run_map = {"joblib": with_joblib, "dask": with_acme}.get(system, with_acme_js)
-    if loop.get("storesNothing"):
-        run_map = without_storing(system)
     seconds = []
     for number in range(loop["maps"]):
         time.sleep(loop["pauseSeconds"] if number else 0)

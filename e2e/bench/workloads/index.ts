@@ -12,6 +12,7 @@ import { notebook } from "./notebook.js";
 import { observing } from "./observing.js";
 import { pages } from "./pages.js";
 import { parallelMap } from "./parallel-map.js";
+import { pools } from "./pools.js";
 import { printing } from "./printing.js";
 import { programs } from "./programs.js";
 import { pythonOverheads, pythonPrograms } from "./python.js";
@@ -33,6 +34,7 @@ const byTopic: Readonly<Record<string, readonly Workload[]>> = {
   "user-code": [userCode],
   requests: [requests],
   everyday: [...smallMaps, ...smallResults, ...reading, printing],
+  pools: [pools],
   storage: [largeResults],
   notebook,
   joblib: [gridSearch],

@@ -14,7 +14,6 @@ interface Loop {
   readonly work: "double" | "fit";
   readonly maps: number;
   readonly pauseSeconds: number;
-  readonly storesNothing?: true;
 }
 
 async function inOneProcess(repetition: Repetition, loop: Loop): Promise<Sample> {
@@ -57,17 +56,6 @@ export const smallMaps: readonly Workload[] = [
     environment: "esi-acme-fits",
     insecure: true,
     run: (repetition) => inOneProcess(repetition, { work: "fit", maps: 10, pauseSeconds: 0 }),
-  },
-  {
-    name: "small-batches",
-    measures:
-      "batches of 8 trivial calls without pauses, of which nothing is stored. " +
-      'acme uses its Executor, and "joblib" is its Parallel',
-    others: ["joblib"],
-    environment: "esi-acme",
-    insecure: true,
-    run: (repetition) =>
-      inOneProcess(repetition, { work: "double", maps: 100, pauseSeconds: 0, storesNothing: true }),
   },
   {
     name: "one-call",

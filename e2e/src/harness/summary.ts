@@ -7,7 +7,7 @@ import { repository } from "./circumstances.js";
 export const summaryPath = (
   name:
     | "bench"
-    | `bench-${"everyday" | "joblib" | "newest" | "notebook" | "sbatch" | "storage"}`
+    | `bench-${"everyday" | "joblib" | "newest" | "notebook" | "pools" | "sbatch" | "storage"}`
     | "soaks"
     | "systems",
 ): string => join(repository, "e2e/results", `${name}.md`);
