@@ -233,11 +233,13 @@ class Surroundings(InFolder):
         self.addCleanup(sys.path.remove, os.getcwd())
         self.addCleanup(sys.modules.pop, "loader")
         loader = importlib.import_module("loader")
-        with executor(1) as pool:
-            for text in "old", "newer", "newest":
-                Path("data").write_text(text)
-                self.assertEqual(set(pool.map(loader.text, range(20))), {text})
-            self.assertEqual(pool.submit(os.getpid).result(), pool.submit(os.getpid).result())
+        in_script = functools.cache(lambda: Path("data").read_text())
+        for function, reuses in (loader.text, None), (lambda _: in_script(), False):
+            with executor(1, reuse_processes=reuses) as pool:
+                for text in "old", "newer", "newest":
+                    Path("data").write_text(text)
+                    self.assertEqual(set(pool.map(function, range(20))), {text})
+                self.assertEqual(pool.submit(os.getpid).result(), pool.submit(os.getpid).result())
 
     def test_large_arrays_are_copies_and_leave_no_files(self):
         data = np.zeros(500_000)

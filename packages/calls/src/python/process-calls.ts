@@ -17,7 +17,7 @@ const isMemoryError = (error: Error): boolean =>
 export class ProcessCalls {
   /** The current map. */
   spec: PythonSpec;
-  /** Present if the process may serve further maps. */
+  /** Present if the process may serve further maps, or further rounds of a pool. */
   kept: KeptProcess | undefined;
   /** The calls of all its maps. */
   count = 0;

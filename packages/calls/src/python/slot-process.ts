@@ -200,7 +200,11 @@ export class SlotProcess {
   }
 
   mayServe({ reuse }: PythonSpec): boolean {
-    return this.#calls.kept !== undefined && (reuse === anyCode || reuse === this.#spec.reuse);
+    return this.#isKept && (reuse === anyCode || reuse === this.#spec.reuse);
+  }
+
+  get #isKept(): boolean {
+    return this.#calls.kept !== undefined && this.#spec.reuse !== undefined;
   }
 
   /** Assigns this kept process to another map. If that is not safe, lets it exit and returns false. */
@@ -231,7 +235,7 @@ export class SlotProcess {
   /** Unloads the map of an idle process, which then waits for the next map or else exits. */
   async #endMap(): Promise<void> {
     if (!this.isIdle || (this.#spec.reuse === anyCode && !this.isInPool)) return this.#ended;
-    if (this.#calls.kept === undefined) return this.close();
+    if (this.#calls.kept === undefined || !this.#isKept) return this.close();
     if (!this.hasEndedMap) this.#closeAfter(pythonProcessLimits.keptMs);
     const reason = await this.#calls.kept.unload();
     if (reason === undefined) return;
@@ -287,7 +291,8 @@ export class SlotProcess {
 
   async #load(context: ProgramContext): Promise<void> {
     const { served, cwd, reuse } = this.#spec;
-    if (reuse !== undefined)
+    // A pool's process may cache a file that the program then changes, also if it is not kept afterwards.
+    if (reuse !== undefined || lineOf(this.#spec)?.isPool)
       this.#calls.kept ??= new KeptProcess(this.#python, cwd, this.#graceMs, () =>
         this.#calls.collectFiles(false),
       );
@@ -296,7 +301,7 @@ export class SlotProcess {
     try {
       await this.#python.load(
         { ...served, slotNumber },
-        reuse === anyCode ? reuse : this.#calls.kept && "same code",
+        reuse === undefined || reuse === anyCode ? reuse : "same code",
       );
     } catch (error) {
       // An initializer or a module may work only once in a process.

@@ -70,8 +70,14 @@ class PoolCalls:
         self._environment = "".join(f"{name}\0{value}\0" for name, value in others)
         self._round = math.inf
         self._line.tell(marshal.dumps((messages.OPENED, number)))
-        while self._take(number, self._hear()):
-            pass
+        try:
+            while self._take(number, self._hear()):
+                pass
+        except BaseException:
+            # The end of a process is reported without it, and only once its output is complete.
+            if not self._calls.ending.has_begun:
+                self._line.tell(marshal.dumps((messages.CLOSED, True)))
+            raise
         self._line.tell(marshal.dumps((messages.CLOSED, False)))
 
     def _hear(self) -> bytes:
@@ -128,7 +134,9 @@ class PoolCalls:
         except BaseException as error:
             if self._rules["isSolo"]:
                 self._confirm(time.perf_counter() - start)
-                self._fail_lease(error)
+                self._pickled(exceptions.attach_pickle, error)
+                # The map decides whether the call is tried again.
+                raise
             kind, data = messages.RAISED, self._pickled(lambda one, _: exceptions.dumps(one), error)
         seconds = time.perf_counter() - start
         self._confirm(seconds)
@@ -151,12 +159,6 @@ class PoolCalls:
             ending.await_signal(seconds, before != self._children)
         line.flush()
         ending.confirm_outcome()
-
-    def _fail_lease(self, error: BaseException) -> None:
-        """Leaves it to the map whether the call is tried again."""
-        self._pickled(exceptions.attach_pickle, error)
-        self._line.tell(marshal.dumps((messages.CLOSED, True)))
-        raise error
 
     def _call(self, number: int, names: Sequence[str], sent: Any, is_fresh: bool) -> Any:
         self._publish(number)

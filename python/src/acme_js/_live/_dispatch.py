@@ -216,7 +216,7 @@ class Dispatch:
 
     def on_closed(self, line: int, has_raised: bool) -> None:
         if lease := self._lease_on(line):
-            if has_raised:
+            if has_raised and lease.sent:
                 self._processes[line].tasks += lease.sent[0].weight
             elif lease.sent:
                 # It has not read the chunk.

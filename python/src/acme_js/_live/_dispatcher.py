@@ -155,8 +155,20 @@ class Dispatcher:
             works += [self._work.get() for _ in range(self._work.qsize())]
             if None in works:
                 return
-            self._turn(works)
+            try:
+                self._turn(works)
+            except Exception as error:
+                self._break(error)
             del works
+
+    def _break(self, error: Exception) -> None:
+        """Fails all calls, which would otherwise wait forever for this thread."""
+        if self.lost is not None:
+            return
+        self.lost = concurrent.futures.process.BrokenProcessPool(f"the pool has failed: {error!r}")
+        self.lost.__cause__ = error
+        self.server.tell({"op": "interrupt"})
+        self.post(functools.partial(self.dispatch.on_lost, self.lost))
 
     def _turn(self, works: list[Any]) -> None:
         for work in works:
