@@ -15,9 +15,10 @@ class AcmeError(RuntimeError):
     """A map or a request has failed. Invalid arguments raise ``TypeError`` or ``ValueError``."""
 
     code: str
-    """A code from ``docs/reference/errors.md``. Python has three more: ``SERVE_ENDED`` if ``acme
-    serve`` has died, ``FUNCTION_REDEFINED`` if a map has an earlier definition of its function, and
-    ``OUT_OF_MEMORY`` if a fit of scikit-learn has met a worker's limit.
+    """A code from ``docs/reference/errors.md``. Python has four more: ``SERVE_ENDED`` if ``acme
+    serve`` has died, ``FUNCTION_REDEFINED`` if a map has an earlier definition of its function,
+    ``OUT_OF_MEMORY`` if a fit of scikit-learn has met a worker's limit, and ``VARIABLE_CHANGED``
+    if a pool cannot tell which value of a large variable a call should have got.
     """
 
     def __init__(self, message: str, code: str = "UNEXPECTED") -> None:

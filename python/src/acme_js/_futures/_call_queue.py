@@ -18,11 +18,12 @@ import weakref
 from collections.abc import Callable, Collection, Iterator
 from concurrent.futures import BrokenExecutor, Future
 from concurrent.futures._base import CANCELLED, PENDING
+from concurrent.futures.process import BrokenProcessPool
 from typing import Any, NamedTuple
 
 from acme_js._errors import AcmeError
 from acme_js._futures._batch import PickledCall
-from acme_js._results._exceptions import exception_in
+from acme_js._results._exceptions import error_of, exception_in
 from acme_js._results._values import Values
 from acme_js._serve._connection import Event
 
@@ -217,12 +218,12 @@ class CallQueue:
         elif kind == "slots":
             self._slots = min(event["count"], self._parallelism)
         elif kind == "stopped":
-            error = AcmeError(event["message"], event["code"])
+            error = error_of(event)
             self.errors[event["map"]] = self.untold[event["map"]] = error
             ids = [key for key, call in self._sent.items() if call.map == event["map"]]
             self._changed.notify_all()
         elif kind == "lost":
-            self.lost = BrokenExecutor(str(event["error"]))
+            self.lost = BrokenProcessPool(str(event["error"]))
             ids = list(self._sent)
             self._changed.notify_all()
         return [self._sent.pop(one) for one in ids if one in self._sent]
@@ -265,7 +266,7 @@ class CallQueue:
             if event["event"] == "failed":
                 error = exception_in(event.get("exception"))
                 if error is None:
-                    error = AcmeError(event["message"], event["code"])
+                    error = error_of(event)
                 self.was_interrupted |= isinstance(error, KeyboardInterrupt)
                 call.future.set_exception(error)
             elif event["event"] != "value":

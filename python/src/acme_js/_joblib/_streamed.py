@@ -22,8 +22,8 @@ from acme_js._joblib._calls import Callback, Item, map_of
 from acme_js._joblib._errors import for_joblib
 from acme_js._joblib._inputs import YieldedCalls
 from acme_js._joblib._parallel import ParallelCalls
-from acme_js._live._dispatcher import CrashError
 from acme_js._live._pool import LivePool
+from acme_js._results._exceptions import CrashError
 
 #: Inputs are read ahead up to this many calls, or this many bytes once each job has two calls.
 AHEAD_CALLS, AHEAD_BYTES = 2000, 2**27

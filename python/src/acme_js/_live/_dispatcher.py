@@ -21,7 +21,7 @@ from acme_js._errors import AcmeError
 from acme_js._futures._server import Server
 from acme_js._live._calls import Call
 from acme_js._live._dispatch import Chunk, Command, Dispatch, Drop, End, Recall, Request
-from acme_js._results._exceptions import exception_from, exception_in
+from acme_js._results._exceptions import error_of, exception_from, exception_in
 from acme_js._results._values import Values
 from acme_js._serve._connection import Event
 
@@ -31,10 +31,6 @@ TICK_SECONDS = 0.02
 CANCEL_SECONDS = 2
 #: The most states of copied generators that are remembered.
 DRAWS_MAX = 100_000
-
-
-class CrashError(AcmeError, concurrent.futures.process.BrokenProcessPool):
-    """A process has died, or could not start. Programs may catch it as the standard error."""
 
 
 class _LeaseError(Exception):
@@ -47,7 +43,7 @@ class _LeaseError(Exception):
     def of(self, call: Call) -> BaseException:
         if self._error is None:
             self._error = exception_in(self._event.get("exception"), Values(call.copy.known))
-        return _error_of(self._event) if self._error is None else self._error
+        return error_of(self._event) if self._error is None else self._error
 
 
 class Dispatcher:
@@ -264,7 +260,7 @@ class Dispatcher:
                 dispatch.slots = event["count"]
             elif kind == "stopped":
                 self.stopped_maps.add(event["map"])
-                dispatch.on_stopped([event["map"]], _error_of(event))
+                dispatch.on_stopped([event["map"]], error_of(event))
             elif kind == "lost":
                 self.lost = concurrent.futures.process.BrokenProcessPool(str(event["error"]))
                 dispatch.on_lost(self.lost)
@@ -318,12 +314,6 @@ def _lease_call(number: int) -> dict[str, Any]:
     """The ``SubmittedCall`` of a lease."""
     empty: dict[str, Any] = {"key": "", "labels": {}, "positional": [], "folder": "", "entries": {}}
     return {**empty, "id": number, "repeat": 0, "references": {messages.LEASE: str(number)}}
-
-
-def _error_of(event: Event) -> AcmeError:
-    has_crashed = event["code"] == "INTERRUPTED" or event["event"] == "failed"
-    is_broken = has_crashed and event["code"] != "CALL_TIMEOUT"
-    return (CrashError if is_broken else AcmeError)(event["message"], event["code"])
 
 
 def _repeated_draws(generator: str) -> AcmeError:

@@ -8,15 +8,29 @@ import contextlib
 import glob
 import os
 import pickle
+from concurrent.futures.process import BrokenProcessPool
+from typing import Any
 
 from _acme.kernel.exceptions import FILE_SUFFIX, Sent
 from _acme.storing.returned import IN_FILE
+from acme_js._errors import AcmeError
 from acme_js._results._value_files import handed_over
 from acme_js._results._values import Values
 
 
 class _RemoteTraceback(Exception):
     """Shows where on the worker an exception was raised."""
+
+
+class CrashError(AcmeError, BrokenProcessPool):
+    """A process has died, or could not start. Programs may catch it as the standard error."""
+
+
+def error_of(event: dict[str, Any]) -> AcmeError:
+    """Returns the error for an event ``failed`` without an exception, or for ``stopped``."""
+    has_crashed = event["code"] == "INTERRUPTED" or event["event"] == "failed"
+    is_broken = has_crashed and event["code"] != "CALL_TIMEOUT"
+    return (CrashError if is_broken else AcmeError)(event["message"], event["code"])
 
 
 def exception_from(data: bytes, values: Values | None = None) -> BaseException:

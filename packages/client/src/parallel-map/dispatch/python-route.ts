@@ -167,7 +167,9 @@ export function buildPythonSpec(
   const reuse = reuseOf(served, options);
   // The files that a kept process has read matter to later maps, and those of a pool's process to later calls.
   const needsFiles =
-    reuse !== undefined || pickled?.pool !== undefined || (options.output !== "memory" && options.output !== "none");
+    reuse !== undefined ||
+    pickled?.pool !== undefined ||
+    (options.output !== "memory" && options.output !== "none");
   return {
     id: randomUUID(),
     executable,
