@@ -1,9 +1,10 @@
-// The Executor with CPython's own tests, and with emcee, dynesty and SciPy, here and on SLURM. It is installed
-// from the wheel into a fresh environment. The cases are in python/tests/executor.
+// Pool and Executor with CPython's own tests, and with samplers and the examples of other projects, here and on
+// SLURM. The cases are in python/tests/executor. All but the examples run on the wheel, in a fresh environment.
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, it } from "vitest";
+import { installShared } from "../harness/python-environments.js";
 import { Installation, installingMs, pythonProject } from "../python/installed.js";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
 import { slurmFarm } from "../slurm/farm.js";
@@ -22,29 +23,42 @@ async function install(context: SkippableContext): Promise<Installation> {
   return installation;
 }
 
-async function expectCases(installation: Installation, file: string, variables: object) {
-  const { python, env, folder: cwd } = installation;
+type Place = Pick<Installation, "python" | "env" | "folder">;
+
+async function expectCases({ python, env, folder: cwd }: Place, file: string, variables: object) {
   const options = ["-q", "--assert=plain", "-p", "no:cacheprovider", `--basetemp=${cwd}/cases`];
   const words = ["-m", "pytest", ...options, join(cases, file)];
   const how = { cwd, env: { ...env, ...variables }, reject: false };
   const { exitCode, stdout } = await execa(python, words, how);
   expect(exitCode, stdout).toBe(0);
+  console.log(stdout.split("\n").at(-1));
 }
 
-it.for([
+const places = [
   ["on this machine", "0"],
   ["on SLURM", "1"],
-] as const)("serves samplers and optimizers %s", { timeout }, async ([, JOBS], context) => {
+] as const;
+
+it.for(places)("runs other projects' examples %s", { timeout }, async ([, JOBS], context) => {
+  const farm = await slurmFarm(context);
+  const folder = mkdtempSync(join(farm.shared, "projects-"));
+  // PyTorch is too large to install for each run.
+  const place = { python: installShared("pools").python, env: farm.env, folder };
+  await expectCases(place, "test_projects.py", { JOBS, PYTHONPATH: join(pythonProject, "src") });
+});
+
+it.for(places)("serves samplers and optimizers %s", { timeout }, async ([, JOBS], context) => {
   installing ??= install(context);
   await expectCases(await installing, "test_samplers.py", { JOBS });
 });
 
-it("passes CPython's tests of any executor", { timeout }, async (context) => {
+it("passes CPython's tests of executors and pools", { timeout }, async (context) => {
   installing ??= install(context);
   const installation = await installing;
   const download =
     "apt-get download libpython3.11-testsuite && dpkg -x libpython*.deb suite && mkdir standard && " +
-    "cp suite/usr/lib/python3.11/test/test_concurrent_futures.py standard";
+    "cp suite/usr/lib/python3.11/test/test_concurrent_futures.py standard && " +
+    "cp suite/usr/lib/python3.11/test/_test_multiprocessing.py standard";
   try {
     await execa("sh", ["-c", download], { cwd: installation.folder });
   } catch (error) {

@@ -11,7 +11,7 @@ import multiprocessing.pool
 import os
 import threading
 import weakref
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import Future
 from typing import Any, TypeVar
 
@@ -52,7 +52,7 @@ class Pool(multiprocessing.pool.Pool):
     initializer, initargs:
         Each process calls ``initializer(*initargs)`` before its first call.
     maxtasksperchild:
-        A process is replaced after this many calls.
+        A process is replaced after this many calls, or chunks of them.
     context:
         Has no effect, since acme starts the processes.
     **options:
@@ -78,11 +78,9 @@ class Pool(multiprocessing.pool.Pool):
             raise ValueError("maxtasksperchild must be a positive int or None")
         if initializer is not None and not callable(initializer):
             raise TypeError("initializer must be a callable")
-        if maxtasksperchild is not None:
-            options["calls_per_process"] = maxtasksperchild
-        if initializer is not None:
-            options.update(initializer=initializer, initargs=tuple(initargs))
-        self._executor = Executor(processes, **options)
+        self._executor = Executor(
+            processes, None, initializer, initargs, max_tasks_per_child=maxtasksperchild, **options
+        )
         #: Libraries read a pool's size under either name.
         self._processes = self.size = self._executor.size
         self._pool = [_Process()] * self.size
@@ -97,7 +95,7 @@ class Pool(multiprocessing.pool.Pool):
         self, func: Callable[..., T], args: Iterable[Any] = (), kwds: Mapping[str, Any] = {}
     ) -> T:
         """Returns ``func(*args, **kwds)``."""
-        value: T = self.apply_async(func, args, kwds).get()
+        value: T = self.apply_async(func, args, kwds)._get_or_cancel()
         return value
 
     def apply_async(
@@ -123,7 +121,7 @@ class Pool(multiprocessing.pool.Pool):
 
         Short calls are grouped without a ``chunksize``.
         """
-        values: list[T] = self.map_async(func, iterable, chunksize).get()
+        values: list[T] = self.map_async(func, iterable, chunksize)._get_or_cancel()
         return values
 
     def map_async(  # type: ignore[override]
@@ -144,7 +142,7 @@ class Pool(multiprocessing.pool.Pool):
         chunksize: int | None = None,
     ) -> list[T]:
         """Like ``map``, with each element unpacked into the arguments of a call."""
-        values: list[T] = self.starmap_async(func, iterable, chunksize).get()
+        values: list[T] = self.starmap_async(func, iterable, chunksize)._get_or_cancel()
         return values
 
     def starmap_async(
@@ -161,7 +159,7 @@ class Pool(multiprocessing.pool.Pool):
         futures: list[Future[Any]] = []
         for _, rows in itertools.groupby([tuple(one) for one in iterable], len):
             while batch := list(itertools.islice(rows, _batch_calls(chunksize))):  # noqa: B031
-                futures += self._submit(func, batch, chunksize)
+                futures += self._executor._submit_rows(func, batch, {}, chunksize)
         return AsyncResult(self, futures, (callback, error_callback), is_single=False)
 
     def imap(
@@ -190,7 +188,8 @@ class Pool(multiprocessing.pool.Pool):
         """Stops the running calls and the workers. Stored results are kept."""
         with self._lock:
             self._state = _TERMINATE
-        self._executor.__exit__(KeyboardInterrupt)
+        self._executor.terminate_workers()
+        self._executor.shutdown()
 
     def join(self) -> None:
         """Waits for calls, callbacks and workers, after ``close`` or ``terminate``."""
@@ -213,14 +212,14 @@ class Pool(multiprocessing.pool.Pool):
     def _is_terminated(self) -> bool:
         return self._state == _TERMINATE
 
+    def _note_wait(self) -> None:
+        """A live pool compares large variables only once until the program waits."""
+        if note := getattr(self._executor._maps, "note_wait", None):
+            note()
+
     def _check_running(self) -> None:
         if self._state != _RUN:
             raise ValueError("Pool not running")
-
-    def _submit(
-        self, func: Callable[..., Any], rows: Sequence[Sequence[Any]], chunksize: int
-    ) -> list[Future[Any]]:
-        return self._executor._submit_rows(func, rows, {})
 
     def _iterate(
         self,
@@ -250,7 +249,7 @@ class Pool(multiprocessing.pool.Pool):
             rows = zip(iterable)
             while batch := list(itertools.islice(rows, count)):
                 results.wait_for_room()
-                results.add(self._submit(func, batch, chunksize), batch[0])
+                results.add(self._executor._submit_rows(func, batch, {}, chunksize), batch[0])
         except BaseException as error:
             failed: Future[Any] = Future()
             failed.set_exception(error)

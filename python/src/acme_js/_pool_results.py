@@ -15,6 +15,7 @@ import threading
 import traceback
 from collections.abc import Callable
 from concurrent.futures import BrokenExecutor, CancelledError, Future
+from concurrent.futures.process import _RemoteTraceback
 from typing import TYPE_CHECKING, Any
 
 from acme_js._errors import AcmeError
@@ -84,6 +85,20 @@ class AsyncResult(multiprocessing.pool.AsyncResult):  # type: ignore[type-arg]
         """Recipes for progress bars read this."""
         return sum(not one.done() for one in self._futures)
 
+    def wait(self, timeout: float | None = None) -> None:
+        self._pool._note_wait()
+        super().wait(timeout)
+
+    def _get_or_cancel(self) -> Any:
+        """After an interrupt nobody can take these results, and a notebook goes on using the pool.
+        """
+        try:
+            return self.get()
+        except KeyboardInterrupt:
+            for future in reversed(self._futures):
+                future.cancel()
+            raise
+
     def _advance(self, _: object) -> None:
         """Watches only one future at a time, the last, which is cheaper than a callback on each."""
         while self._open:
@@ -121,6 +136,7 @@ class Results(multiprocessing.pool.IMapIterator):  # type: ignore[type-arg]
         self._is_read = False
 
     def next(self, timeout: float | None = None) -> Any:
+        self._pool._note_wait()
         with self._changed:
             if not self._changed.wait_for(self._has_news, timeout):
                 raise multiprocessing.TimeoutError
@@ -180,12 +196,13 @@ class Results(multiprocessing.pool.IMapIterator):  # type: ignore[type-arg]
 
 def _outcome(future: Future[Any], pool: Pool) -> tuple[bool, Any]:
     """Returns whether the call has returned, and its value or exception."""
-    error = CancelledError() if future.cancelled() else future.exception()
+    # The methods of a live pool's futures would take this for a wait of the program.
+    error = CancelledError() if future.cancelled() else Future.exception(future)
     if error is None:
-        return True, future.result()
+        return True, Future.result(future)
     if pool._is_terminated and isinstance(error, (CancelledError, BrokenExecutor, AcmeError)):
         return False, _terminated()
-    if type(error.__cause__).__name__ == "_RemoteTraceback":
+    if type(error.__cause__) is _RemoteTraceback:
         cause = multiprocessing.pool.RemoteTraceback(str(error.__cause__))  # type: ignore[attr-defined]
         BaseException.__setattr__(error, "__cause__", cause)
     return False, error

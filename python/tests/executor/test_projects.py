@@ -6,6 +6,7 @@ Only its import is changed. With JOBS=1 in the environment, some run in SLURM jo
 import os
 import subprocess
 import sys
+import textwrap
 from pathlib import Path
 
 import pytest
@@ -43,8 +44,9 @@ def output_of(lines, folder):
     return done.stdout, sorted(done.stderr.splitlines())
 
 
-def jobs_so_far():
-    return len(subprocess.check_output(["squeue", "--noheader", "--states=all"]).splitlines())
+def latest_job():
+    jobs = subprocess.check_output(["squeue", "--noheader", "--states=all", "--format=%F"])
+    return max(map(int, jobs.split()), default=0)
 
 
 @pytest.mark.parametrize("name", NAMES)
@@ -52,7 +54,27 @@ def test_only_the_import_changes(name, tmp_path):
     lines = (FOLDER / f"{name}.py").read_text().splitlines()
     assert len(IMPORTS.keys() & lines) == 1
     expected = output_of(lines, tmp_path / "standard")
-    jobs = IN_JOBS and jobs_so_far()
+    before = IN_JOBS and latest_job()
     stdout, stderr = output_of([IMPORTS.get(one, one) for one in lines], tmp_path / "acme")
     assert stdout and (stdout, [x for x in stderr if not x.startswith(b"acme: ")]) == expected
-    assert not IN_JOBS or jobs_so_far() > jobs
+    assert not IN_JOBS or latest_job() > before
+
+
+@pytest.mark.skipif(not IN_JOBS, reason="it needs another machine")
+def test_shared_objects_in_jobs_are_read_only_or_named(tmp_path):
+    script = """
+        import multiprocessing, numpy, acme_js
+        array = numpy.frombuffer(multiprocessing.RawArray("d", 1))
+        def total():
+            return array.sum()
+        with acme_js.Executor(1) as pool:
+            for array[0] in (1, 2):
+                print(pool.submit(total).result())
+            print(pool.submit(array.fill, 3).exception())
+            print(pool.submit(lambda one: one.acquire(), multiprocessing.Lock()).exception())
+            print(pool.submit(lambda one: one.value, multiprocessing.Value("i")).exception())
+    """
+    lines = output_of(textwrap.dedent(script).splitlines(), tmp_path / "a")[0].decode().splitlines()
+    assert lines[:2] == ["1.0", "2.0"]
+    for line, name in zip(lines[2:], ["shared memory", "Lock", "Value"], strict=True):
+        assert name in line and "local=True" in line

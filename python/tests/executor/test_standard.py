@@ -1,54 +1,91 @@
-"""Runs CPython's own tests of executors, as far as they are written for any executor.
+"""Runs CPython's own tests of ProcessPoolExecutor and multiprocessing.Pool on acme's classes.
 
-They come from Debian's libpython3.11-testsuite, and must be on PYTHONPATH. Its other classes look
-into the standard executors, or expect a crash or a failed initializer to break the whole pool.
+They come from Debian's libpython3.11-testsuite, and must be on PYTHONPATH. Their scripts get
+another import, and nothing else is changed.
 """
 
+import concurrent.futures
+import multiprocessing
 import os
+import re
+import shutil
+import sys
+import tempfile
 import unittest
 
-import test_concurrent_futures as standard
+import _test_multiprocessing as pools
+import test_concurrent_futures as executors
+from test.support import script_helper
 
 import acme_js
 
-LOCAL = "import acme_js; Executor = lambda max_workers: acme_js.Executor(max_workers, local=True)"
+#: Why tests do not apply, and their classes and names without `test_`.
+NOT_APPLICABLE = {
+    "it examines the standard pool's private processes, threads or queues": """
+        Calls.killed_child Calls.saturation Calls.idle_process_reuse_one
+        Calls.idle_process_reuse_multiple Calls.max_tasks_per_child
+        Calls.max_tasks_per_child_defaults_to_spawn_context Shutdown.processes_terminate
+        Shutdown.context_manager_shutdown Shutdown.del_shutdown Shutdown.shutdown_no_wait
+        Deadlock.shutdown_deadlock_pickle PoolLifetime.pool_worker_lifetime
+    """,
+}
 
 
-class Ours(standard.ExecutorMixin):
+def with_acme(flag, script):
+    for before, after in [
+        ("from concurrent.futures import", "import multiprocessing; from acme_js import"),
+        ("from multiprocessing import Pool", "from acme_js import Pool"),
+        ("from test.test_", "from test_"),
+    ]:
+        script = script.replace(before, after)
+    paths = {"PYTHONPATH": os.pathsep.join(sys.path), "PATH": os.environ["PATH"]}
+    return assert_python_ok(flag, script, **paths)
+
+
+# Some of the tests allow less time than a job needs to start. Without its commands, SLURM is neither
+# used nor mentioned on stderr.
+commands = tempfile.TemporaryDirectory()
+os.symlink(shutil.which("node"), os.path.join(commands.name, "node"))
+os.environ["PATH"] = commands.name
+assert_python_ok = script_helper.assert_python_ok
+executors.assert_python_ok = script_helper.assert_python_ok = with_acme
+multiprocessing.Pool = acme_js.Pool
+concurrent.futures.ProcessPoolExecutor = acme_js.Executor
+
+
+class OfExecutor(executors.ProcessPoolSpawnMixin, unittest.TestCase):
     executor_type = acme_js.Executor
-    executor_kwargs = {"local": True}
 
+
+class Started(OfExecutor):
     def setUp(self):
         super().setUp()
-        # The tests allow less time than five workers need to start.
-        list(self.executor.map(standard.sleep_and_print, [0.3] * 10, [""] * 10))
+        # These tests allow less time than five workers need to start.
+        barrier = multiprocessing.Barrier(self.worker_count)
+        list(self.executor.map(barrier.wait, [60] * self.worker_count))
 
 
-class Calls(Ours, standard.ExecutorTest, unittest.TestCase):
-    pass
+class OfPool(pools.ProcessesMixin):
+    Pool = acme_js.Pool
 
 
-class Waiting(Ours, standard.WaitTests, unittest.TestCase):
-    pass
-
-
-class AsCompleted(Ours, standard.AsCompletedTests, unittest.TestCase):
-    pass
-
-
-class Initializer(standard.InitializerMixin, unittest.TestCase):
-    executor_type = acme_js.Executor
-
-
-class Shutdown(Ours, standard.ExecutorShutdownTest, unittest.TestCase):
-    def setUp(self):
-        super().setUp()
-        # Three tests write a script that imports the class from concurrent.futures by its name.
-        run = standard.assert_python_ok
-        self.addCleanup(setattr, standard, "assert_python_ok", run)
-        standard.assert_python_ok = lambda flag, script: run(
-            flag,
-            script.replace("from concurrent.futures import Executor", LOCAL).replace("test.t", "t"),
-            PYTHONPATH=os.pathsep.join(standard.sys.path),
-            PATH=os.environ["PATH"],
-        )
+BASES = {
+    "Calls": (executors.ProcessPoolExecutorTest, Started),
+    "Waiting": (executors.WaitTests, Started),
+    "AsCompleted": (executors.AsCompletedTests, Started),
+    "Initializer": (executors.InitializerMixin, OfExecutor),
+    "FailingInitializer": (executors.FailingInitializerMixin, OfExecutor),
+    "Shutdown": (executors.ProcessPoolShutdownTest, OfExecutor),
+    "Deadlock": (executors.ExecutorDeadlockTest, OfExecutor),
+    "Pool": (pools._TestPool, OfPool, unittest.TestCase),
+    "PoolErrors": (pools._TestPoolWorkerErrors, OfPool, unittest.TestCase),
+    "PoolLifetime": (pools._TestPoolWorkerLifetime, OfPool, unittest.TestCase),
+    "PoolInitializer": (pools.TestInitializers,),
+}
+globals().update({name: type(name, one, {"__module__": __name__}) for name, one in BASES.items()})
+# That one tests managers.
+globals()["PoolInitializer"].test_manager_initializer = None
+for reason, names in NOT_APPLICABLE.items():
+    for kind, name in re.findall(r"(\w+)\.(\w+)", names):
+        assert hasattr(globals()[kind], f"test_{name}"), name
+        setattr(globals()[kind], f"test_{name}", unittest.skip(reason)(lambda _: None))

@@ -5,6 +5,7 @@ import multiprocessing
 import multiprocessing.pool
 import os
 import queue
+import signal
 import sys
 import threading
 import time
@@ -106,6 +107,25 @@ class Slow(InFolder):
         pool.close()
         pool.join()
         self.assertEqual((seen, len(set(pids))), ([1], 4))
+
+    def test_a_large_variable_may_change_between_maps(self):
+        done = run_script("""
+            import numpy, acme_js
+            table = numpy.zeros(10**6)
+            def look(at):
+                return int(table[at])
+            with acme_js.Pool(2, local=True) as pool:
+                for table[5] in range(3):
+                    print(pool.map(look, [5]), *pool.imap(look, [5]))
+        """)
+        self.assertEqual(done.stdout, "[0] 0\n[1] 1\n[2] 2\n", done.stderr)
+
+    def test_an_interrupt_cancels_the_rest_of_a_map(self):
+        with acme_js.Pool(1, local=True) as pool:
+            pool.apply(abs, [1])
+            threading.Timer(0.5, os.kill, [os.getpid(), signal.SIGINT]).start()
+            self.assertRaises(KeyboardInterrupt, pool.map, time.sleep, [2] * 100)
+            self.assertEqual(pool.apply_async(abs, [-1]).get(30), 1)
 
     def test_a_callback_terminates_the_pool(self):
         pool = acme_js.Pool(2, local=True)

@@ -192,6 +192,17 @@ class Quick(InFolder):
             self.run_in(lambda: items.put(1) or setattr(state, "own", manager.list([2])))
             self.assertEqual((items.get(), list(state.own)), (1, [2]))
 
+    def check_what_is_gone_fails_only_the_calls_that_use_it(self, _):
+        with FORK.Manager() as manager, block_of(1) as block:
+            gone = manager.list(), block, FORK.Pipe()[0]
+        block.close()
+        gone[2].close()
+        self.assertEqual(self.run_in(len, gone), 3)
+        uses = {"manager's list": len, "SharedMemory": lambda x: x.buf, "Pipe": lambda x: x.poll()}
+        for (name, use), one in zip(uses.items(), gone, strict=True):
+            with self.assertRaisesRegex((RuntimeError, ValueError), name):
+                self.run_in(use, one)
+
     def check_a_pool_among_the_variables(self, pool):
         tools = types.SimpleNamespace(map=pool.map, pool=pool, rate=2)
         self.assertEqual(self.run_in(lambda: tools.rate), 2)

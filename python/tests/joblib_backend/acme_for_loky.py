@@ -1,6 +1,8 @@
-"""A pytest plugin that runs joblib's own tests of its process backend, loky, with acme instead."""
+"""A pytest plugin that runs joblib's own tests of its default backend, loky, with acme instead."""
 
 import os
+
+import joblib
 
 import acme_js.joblib  # noqa: F401
 
@@ -16,9 +18,6 @@ NOT_APPLICABLE = {
     "the backend decides how far it reads ahead, and has no batches to size": """
         dispatch_multiprocessing backend_batch_statistics_reset
     """,
-    "a multiprocessing.Manager accepts only the descendants of its process": """
-        initializer_context initializer_parallel
-    """,
     "they examine loky's pool or its variables": "error_capture parallel_thread_limit",
     "large arrays are no np.memmap in a temporary folder": """
         auto_memmap_on_arrays_from_generator memmapping_leaks
@@ -28,12 +27,15 @@ EXCLUDED = {f"test_{name}" for names in NOT_APPLICABLE.values() for name in name
 
 
 def pytest_collection_modifyitems(items):
+    joblib.parallel.DEFAULT_BACKEND = "acme"
     chosen = []
     for item in items:
         parameters = getattr(getattr(item, "callspec", None), "params", {})
-        if parameters.get("backend") == "loky" and item.originalname not in EXCLUDED:
+        if item.originalname in EXCLUDED or parameters.get("backend") not in ("loky", None):
+            continue
+        if parameters.get("backend"):
             parameters["backend"] = "acme"
-            chosen.append(item)
+        chosen.append(item)
     items[:] = chosen
     # Some tests run scripts, which must register the backend too.
     scope = vars(items[0].module)

@@ -1,7 +1,8 @@
 """Rebuilds the objects that ``acme_js/_sharing/_reducers.py`` has pickled.
 
 Only semaphores, descriptors and keys come from the program. The classes of ``multiprocessing`` that
-are built on them run their own code. Stored runs name ``lock`` and ``AbsentPool``.
+are built on them run their own code. Stored runs name ``lock``, ``proxy``, ``deferring``
+and ``absent_pool``.
 """
 
 from __future__ import annotations
@@ -12,12 +13,13 @@ import mmap
 import multiprocessing
 import multiprocessing.context
 import os
+import sys
 import time
 import weakref
 from typing import Any, NoReturn
 
 from _acme.sharing import guard
-from _acme.sharing.link import Offer, ask
+from _acme.sharing.link import Offer, UnreachableError, ask
 
 #: A thread of the program waits this long for a lock, so that it notices a caller that has died.
 WAIT_SECONDS = 0.2
@@ -118,6 +120,33 @@ def storage(offer: Offer, offset: int, size: int, span: slice, dtype: Any) -> An
         os.close(opened)
 
 
+def connection(kind: Any, offer: Offer, readable: bool, writable: bool) -> Any:
+    try:
+        return kind(descriptor(offer), readable, writable)
+    except (ValueError, UnreachableError) as error:
+        # A queue can still be built on it.
+        closed = kind.__new__(kind)
+        closed._handle, closed._readable, closed._writable = None, readable, writable
+        closed._check_closed = _Unusable(type(error), str(error))
+        return closed
+
+
+def deferring(label: str, make: Any, *args: Any) -> Any:
+    """Makes an object whose original may be gone by now. That fails only the calls that use it.
+
+    A pool's processes also load the variables of the functions that were submitted earlier.
+    """
+    try:
+        return make(*args)
+    except (OSError, EOFError, UnreachableError, ValueError, _remote_error()) as error:
+        message = str(error) if label in str(error) else f"{label} cannot be reached: {error}"
+        return _Unusable(RuntimeError, message)
+
+
+def _remote_error() -> Any:
+    return getattr(sys.modules.get("multiprocessing.managers"), "RemoteError", OSError)
+
+
 def proxy(offer: Offer, rebuild: Any, args: tuple[Any, ...]) -> Any:
     key = multiprocessing.process.AuthenticationString(ask(offer, "authkey"))  # type: ignore[attr-defined]
     return rebuild(*args[:-1], {**args[-1], "authkey": key})
@@ -132,23 +161,29 @@ def manager(offer: Offer, kind: Any, address: Any, serializer: str) -> Any:
     return made
 
 
-class AbsentPool:
+def absent_pool(label: str) -> Any:
     """Stands for a pool that the function's variables hold, as DEAP's toolbox does."""
+    return _Unusable(
+        RuntimeError,
+        f"this call uses the program's {label}, which only the program can use: make a pool inside "
+        "the function, or use the built-in map there",
+    )
 
-    def __init__(self, label: str) -> None:
-        self._label = label
+
+class _Unusable:
+    """Raises an error at any use. It can be pickled, as within a result."""
+
+    def __init__(self, kind: type[Exception], message: str) -> None:
+        vars(self).update(_kind=kind, _message=message)
 
     def __call__(self, *_: Any, **_keywords: Any) -> NoReturn:
-        raise RuntimeError(
-            f"this call uses the program's {self._label}, which only the program can use: make a "
-            "pool inside the function, or use the built-in map there"
-        )
+        raise self._kind(self._message)
 
-    def __enter__(self) -> NoReturn:
-        self()
+    __enter__ = __exit__ = __iter__ = __len__ = __contains__ = __call__
+    __getitem__ = __setitem__ = __delitem__ = __setattr__ = __call__
 
-    def __exit__(self, *_: object) -> None:
-        pass
+    def __bool__(self) -> bool:
+        return True
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("__"):

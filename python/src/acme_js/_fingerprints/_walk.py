@@ -83,7 +83,7 @@ class Walk:
             if name in ("initargs", "the initializer"):
                 advice = "let the initializer itself create it"
             if "_thread." in str(error):
-                advice += ". To exclude other processes, take a multiprocessing.Lock"
+                advice += ". To share it, take a multiprocessing.Lock, Event or Queue"
             message = f"{self._place()} cannot be sent to the workers ({error}): {advice}"
             raise TypeError(message) from error
 

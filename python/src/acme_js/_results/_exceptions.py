@@ -8,7 +8,7 @@ import contextlib
 import glob
 import os
 import pickle
-from concurrent.futures.process import BrokenProcessPool
+from concurrent.futures.process import BrokenProcessPool, _RemoteTraceback
 from typing import Any
 
 from _acme.kernel.exceptions import FILE_SUFFIX, Sent
@@ -16,10 +16,6 @@ from _acme.storing.returned import IN_FILE
 from acme_js._errors import AcmeError
 from acme_js._results._value_files import handed_over
 from acme_js._results._values import Values
-
-
-class _RemoteTraceback(Exception):
-    """Shows where on the worker an exception was raised."""
 
 
 class CrashError(AcmeError, BrokenProcessPool):

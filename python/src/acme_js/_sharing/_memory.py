@@ -60,7 +60,9 @@ def find(value: Any) -> Place | None:
     # Such owners as capsules have no weak references.
     anchor = next((one for one in reversed(owners) if type(one).__weakrefoffset__), value)
     region = _regions.get(id(anchor))
-    is_resized = region and isinstance(owner, mmap.mmap) and region.size != len(owner)
+    # An array may outlive its closed mapping. Its region then keeps others from reading it.
+    is_open = isinstance(owner, mmap.mmap) and not owner.closed
+    is_resized = region and is_open and region.size != len(owner)
     if region is None or is_resized or not 0 <= address - region.start < region.size:
         region = None if _is_private(address) else _region_at(address, owner)
         if region is None:

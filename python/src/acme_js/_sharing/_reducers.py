@@ -33,8 +33,8 @@ class RefusedError(TypeError):
 
 
 class _Kind(NamedTuple):
-    #: Takes the object and its label. None means that its own pickle refers to the original.
-    reduce: Callable[[Any, str], Any] | None
+    #: Takes the object and its label.
+    reduce: Callable[[Any, str], Any]
     #: Whether calls pass values through it, which a replayed call would not do.
     carries_values: bool = True
 
@@ -63,7 +63,7 @@ def is_inherited(value: Any) -> bool:
     if type(value) in (list, tuple) and len(value) <= SEARCHED_ENTRIES:
         return any(type(one) not in (list, tuple) and is_inherited(one) for one in value)
     if (kind := _kind_of(value)) is not None:
-        return kind is not _POOL and kind.reduce is not None
+        return kind is not _POOL and not (kind is _BLOCK and current().is_stored)
     place = _place_of(value)
     return place is not None and not place.region.has_path
 
@@ -87,7 +87,7 @@ def reduce(value: Any, name: str = "") -> Any:
     if kind is not None:
         if kind.carries_values and current().is_stored:
             raise _refusal(_label(value))
-        return kind.reduce and kind.reduce(value, _label(value))
+        return kind.reduce(value, _label(value))
     place = _place_of(value)
     if place is None:
         return None
@@ -185,7 +185,7 @@ def _lock_of_tqdm(value: Any, _: str) -> Any:
 
 def _connection(value: Any, _: str) -> Any:
     offer = current().offer(value, "a multiprocessing.Pipe or Queue")
-    return type(value), (Call(objects.descriptor, offer), value.readable, value.writable)
+    return objects.connection, (type(value), offer, value.readable, value.writable)
 
 
 def _arena(value: Any, _: str) -> Any:
@@ -194,16 +194,23 @@ def _arena(value: Any, _: str) -> Any:
 
 
 def _proxy(value: Any, label: str) -> Any:
-    return objects.proxy, (current().offer(value, label), *value.__reduce__())
+    offer = current().offer(value, label)
+    return objects.deferring, (label, objects.proxy, offer, *value.__reduce__())
 
 
 def _manager(value: Any, label: str) -> Any:
     offer = current().offer(value, label)
-    return objects.manager, (offer, type(value), value.address, value._serializer)
+    args = offer, type(value), value.address, value._serializer
+    return objects.deferring, (label, objects.manager, *args)
+
+
+def _block(value: Any, label: str) -> Any:
+    make, args = value.__reduce__()
+    return objects.deferring, (label, make, *args)
 
 
 def _pool(_: Any, label: str) -> Any:
-    return objects.AbsentPool, (label.removeprefix("a "),)
+    return objects.absent_pool, (label.removeprefix("a "),)
 
 
 def _place_of(value: Any) -> _memory.Place | None:
@@ -298,6 +305,7 @@ class _ReadOnly:
 
 _CTYPES = (ctypes._SimpleCData, ctypes.Array, ctypes.Structure, ctypes.Union)
 _CTYPE = _Kind(_ctype)
+_BLOCK = _Kind(_block)
 _POOL = _Kind(_pool, carries_values=False)
 #: By the names that ``ancestry`` gives.
 _KINDS = {
@@ -312,8 +320,8 @@ _KINDS = {
     "multiprocessing.Queue": _Kind(_queue),
     "multiprocessing.Connection": _Kind(_connection),
     "multiprocessing.Arena": _Kind(_arena),
-    "multiprocessing.SharedMemory": _Kind(None),
-    "multiprocessing.ShareableList": _Kind(None),
+    "multiprocessing.SharedMemory": _BLOCK,
+    "multiprocessing.ShareableList": _BLOCK,
     "multiprocessing.ConditionProxy": _Kind(_proxy),
     "multiprocessing.BaseProxy": _Kind(_proxy),
     "multiprocessing.BaseManager": _Kind(_manager),
