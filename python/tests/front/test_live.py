@@ -49,6 +49,14 @@ def first_of_large(*_):
     return LARGE[0]
 
 
+def by_table():
+    return TABLE["b"]()
+
+
+def call_first(functions):
+    return functions[0]()
+
+
 def with_table(given):
     given["a"].append(2)
     return TABLE["a"]
@@ -108,6 +116,11 @@ class Quick(InFolder):
         self.assertEqual([one.result() for one in futures], wanted)
 
     def test_a_large_variable_that_changes_unseen_fails_the_calls_in_doubt(self):
+        # It is also reached through the object in a variable, and through an argument.
+        for function, *args in (by_table,), (call_first, [first_of_large]):
+            TABLE["b"] = first_of_large
+            for LARGE[0] in range(3):
+                self.assertEqual(self.call(function, *args), LARGE[0])
         for value in 1, 2:
             LARGE[0] = value
             futures = [self.pool.submit(first_of_large) for _ in range(100)]

@@ -40,8 +40,8 @@ class Library:
             if self.is_loaded and os.fstat(self._appending).st_ino == self._inode:
                 os.write(self._appending, records.joined([record]).encode())
 
-    def has_news(self) -> bool:
-        return self.is_loaded and self._file.has_grown()
+    def peek(self) -> list[records.Record]:
+        return self._file.peek() if self.is_loaded else []
 
     def take(self) -> str:
         """Returns the records since the last time."""

@@ -169,11 +169,9 @@ class Observer:
             if os.fstat(self.journal).st_ino == self._journal_inode:
                 os.write(self.journal, "\0".join([*event, ""]).encode(errors="surrogatepass"))
 
-    def has_news(self) -> bool:
-        """Whether a file may have been used since the last ``take``."""
-        return any(head[0].isupper() and head != "V" for head, _, _ in self.events) or (
-            self._journal.has_grown()
-        )
+    def peek(self) -> list[Record]:
+        """Returns the events that the next ``take`` would have."""
+        return self.events + self._journal.peek()
 
     def take(self) -> list[Record]:
         """Returns and clears the events of this process and its descendants."""

@@ -71,11 +71,14 @@ class AppendedFile:
         #: How many zeros the last ``take`` has written.
         self.erased_bytes = 0
 
-    def has_grown(self) -> bool:
+    def peek(self) -> list[Record]:
+        """Returns what the next ``take`` would have."""
         try:
-            return os.fstat(self._descriptor).st_size != self._offset
-        except OSError:
-            return True
+            size = os.fstat(self._descriptor).st_size - self._offset
+            data = os.pread(self._descriptor, size, self._offset) if size else b""
+        except (OSError, ValueError):
+            return [LOST]
+        return list(parsed(data.decode(errors="replace")))
 
     def take(self, size: int, is_damaged: bool = False) -> tuple[bytes, bool]:
         """Returns the new records of the file, which has this size, and whether any were lost.

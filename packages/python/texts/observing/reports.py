@@ -19,6 +19,11 @@ from _acme.observing.loaded_packages import LoadedPackages
 from _acme.observing.observe import ALTERED, MODULE, OPENED, Observer
 from _acme.observing.records import Record
 
+#: Up to this many records, it is quicker to look at them than to report them.
+PEEKED_MAX = 200
+#: The records of writes and of variables; see ``observe.c``.
+_NO_READS = "WADMFHV"
+
 
 class Reports:
     """Builds the reports of one map. Call ``begin`` before each call, and ``take`` after it."""
@@ -34,6 +39,7 @@ class Reports:
         self._packages.begin_map()
         #: The hash of each imported module of the user's by path, or None if it was stored.
         self.modules: dict[str, str | None] = {}
+        self._peeked: set[Record] = set()
         self._counters = _open_counters()
         self._uses: set[tuple[str, ...]] = set()
         observer.variables.begin_map()
@@ -47,9 +53,13 @@ class Reports:
         if counts_writes:
             self._children_before = resource.getrusage(resource.RUSAGE_CHILDREN)
 
-    def has_news(self) -> bool:
-        """Whether the next report may have files."""
-        return self._library.has_news() or self._observer.has_news()
+    def has_new_reads(self) -> bool:
+        """Whether the next report has a read that this method has not seen before."""
+        pending = self._library.peek() + self._observer.peek()
+        reads = {one for one in pending if one[0][:1].isupper() and one[0][0] not in _NO_READS}
+        is_new = records.LOST in reads or not reads <= self._peeked
+        self._peeked = (self._peeked if len(self._peeked) < PEEKED_MAX else set()) | reads
+        return is_new or len(pending) > PEEKED_MAX
 
     def take(self, has_result: bool) -> dict[str, Any]:
         """Returns the report of the activity since the last one, omitting what is empty."""

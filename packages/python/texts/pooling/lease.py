@@ -105,7 +105,7 @@ class PoolCalls:
 
     def _run_chunk(self, round_: int, copy: Any, folder: str, calls: Sequence[Any]) -> bool:
         # The worker can tell whether a file has changed only once it knows that it was read.
-        if round_ > self._round and self._calls.reports.has_news():
+        if round_ > self._round and self._calls.reports.has_new_reads():
             return False
         self._round = round_
         if copy is not None:

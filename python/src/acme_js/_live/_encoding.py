@@ -1,6 +1,6 @@
 """Pickles the functions and arguments of a live pool's calls.
 
-``_acme.pooling.messages`` has the format. Start at ``Encoder.encode_all``.
+``_acme.pooling.messages`` has the format. Start at ``Encoder.prepare``.
 """
 
 from __future__ import annotations
@@ -24,13 +24,6 @@ from acme_js._pickling._archive import MAPPED_BYTES, SEPARATE_BYTES
 
 #: What a call adds to a message besides its pickles, roughly.
 CALL_BYTES = 64
-
-
-class UnexaminedError(Exception):
-    """The copy of the program lacks definitions that a call needs."""
-
-    def __init__(self, definitions: list[Any]) -> None:
-        self.definitions = definitions
 
 
 class Encoded(NamedTuple):
@@ -95,28 +88,31 @@ class Encoder:
         self.copy, self._seen, self._sent_bytes = copy, seen, sent_bytes
         #: The content of the files that the calls need, by name.
         self.buffers: dict[str, memoryview] = {}
+        #: Whether the calls may reach a variable in another way than through their function.
+        self.has_other_code = False
+        self._unexamined: dict[int, Any] = {}
         self._known: dict[int, tuple[Any, Encoded]] = {}
         self._counted: set[int] = set()
         self._stored: dict[int, tuple[Any, bytes | str]] = {}
         self._linked: dict[tuple[int, int], bool] = {}
 
-    def encode_all(self, calls: list[list[Any]]) -> list[Encoded]:
-        """Each call is a function and its arguments. Raises ``UnexaminedError``."""
-        unexamined: dict[int, Any] = {}
+    def prepare(self, calls: list[list[Any]]) -> list[Any]:
+        """Pickles the values of calls, each of which is a function and its arguments.
+
+        Returns the definitions that the copy of the program lacks. If there are none, ``encode``
+        takes each call.
+        """
         places, numbers = self.copy.places, messages.NUMBER_TYPES
         for value in itertools.chain.from_iterable(calls):
-            if type(value) in numbers or id(value) in places or id(value) in self._known:
+            if type(value) in numbers or id(value) in self._known:
                 continue
-            try:
-                if not messages.is_plain(value):
-                    self._known[id(value)] = value, self._pickled(value)
-            except UnexaminedError as lack:
-                unexamined.update((id(one), one) for one in lack.definitions)
-        if unexamined:
-            raise UnexaminedError(list(unexamined.values()))
-        return list(map(self._encode, calls))
+            if id(value) in places:
+                self.has_other_code |= value is not calls[0][0]
+            elif not messages.is_plain(value):
+                self._known[id(value)] = value, self._pickled(value)
+        return list(self._unexamined.values())
 
-    def _encode(self, given: list[Any]) -> Encoded:
+    def encode(self, given: list[Any]) -> Encoded:
         sent, parts, size = [], [], CALL_BYTES
         places, numbers = self.copy.places, messages.NUMBER_TYPES
         for value in given:
@@ -160,8 +156,10 @@ class Encoder:
         finally:
             quick.clear_memo()
         if quick.unexamined:
-            raise UnexaminedError(quick.unexamined)
+            self._unexamined.update((id(one), one) for one in quick.unexamined)
+            return Encoded(None, 0)
         kind, is_fresh = messages.PICKLED, not self.copy.variables.isdisjoint(objects)
+        self.has_other_code |= is_fresh or quick.has_own_code
         if is_fresh or quick.local_functions:
             writer = self.copy.examined.pickled.writer
             layer = writer.layer_of(value, self.copy.layers, quick.local_functions)
@@ -211,6 +209,7 @@ class _Pickler(pickle.Pickler):
         super().__init__(file, 5, buffer_callback=stays_inside)
         self._copy = copy
         self.unexamined: list[Any] = []
+        self.has_own_code = False
         self.local_functions: list[Any] = []
         self.generators: list[Any] = []
 
@@ -229,6 +228,7 @@ class _Pickler(pickle.Pickler):
             if reduced is NotImplemented and not self.unexamined:
                 copy.plainly_named[id(value)] = value
             return reduced
+        self.has_own_code = True
         if place := copy.places.get(id(value)):
             return values.known, place
         # This pickle is not sent. It only serves to find what the definition holds.

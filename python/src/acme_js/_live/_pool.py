@@ -17,7 +17,7 @@ from acme_js._futures._server import Server
 from acme_js._live._calls import Call, CallFuture
 from acme_js._live._dispatch import Dispatch, Rules
 from acme_js._live._dispatcher import Dispatcher
-from acme_js._live._encoding import Encoded, Encoder, SeenGenerators, UnexaminedError
+from acme_js._live._encoding import Encoded, Encoder, SeenGenerators
 from acme_js._live._program_copy import Copies, Function, ProgramCopy
 from acme_js._options import initializer_of, new_seed
 
@@ -107,10 +107,10 @@ class LivePool:
         each = [[submitted, *args, *keywords.values()] for args, keywords in rows]
         while True:
             encoder = Encoder(copy, self._generators, self.server.sent_bytes)
-            try:
-                return encoder, encoder.encode_all(each)
-            except UnexaminedError as lack:
-                wanted += lack.definitions
+            unexamined = encoder.prepare(each)
+            if not unexamined and self._copies.confirm(function, encoder.has_other_code):
+                return encoder, list(map(encoder.encode, each))
+            wanted += unexamined
             copy = self._copies.extend(function, wanted)
 
     def _map_of(self, copy: ProgramCopy, count: int) -> int:
@@ -147,14 +147,14 @@ class LivePool:
 
     def note_wait(self) -> None:
         watch = self._copies.watch
-        if watch is not None and watch.has_large:
+        if watch is not None and watch.large:
             self._settle()
             watch.note_wait()
 
     def _settle(self) -> None:
         with self._lock, self.server.sharing.active():
             if (watch := self._copies.watch) is not None and watch.doubt is not None:
-                watch.compare_large()
+                watch.settle()
                 self._dispatcher.post(lambda: None)
 
     def _settle_after_pause(self) -> None:

@@ -23,7 +23,7 @@ from acme_js._arguments import Calls
 from acme_js._errors import AcmeError
 from acme_js._futures._batch import GENERATORS_MAX, Batch, forget_oldest
 from acme_js._futures._server import SENT_BYTES
-from acme_js._live._watch import Place, Places, Watch, place_of
+from acme_js._live._watch import Place, Watch, place_of
 
 #: A copy with more roots or layers is begun anew.
 ROOTS_MAX, LAYERS_MAX = 1000, 100
@@ -177,14 +177,20 @@ class Copies:
             return self._copy
         return self.extend(function, [])
 
+    def confirm(self, function: Function, has_other_code: bool) -> bool:
+        """Returns False if a large variable that the function's calls may use has changed."""
+        assert self.watch is not None
+        is_alone = not has_other_code and not is_local(function.definition)
+        return self.watch.confirm_large(function.definition if is_alone else None)
+
     def extend(self, function: Function, wanted: list[Any]) -> ProgramCopy:
         """Returns a current copy that also has these definitions."""
         copy, watch = self._copy, self.watch
         needed = (one for one in (function.definition, *wanted) if one is not None)
         own = {root_key(one): root_of(one) for one in needed}
-        has_same_values = watch is not None and watch.has_same_values(may_skip=False)
+        has_same_values = watch is not None and watch.has_same_values()
         # Large variables that only earlier calls have needed would be pickled for each change.
-        is_heavy = watch is not None and watch.has_large and not has_same_values
+        is_heavy = watch is not None and bool(watch.large) and not has_same_values
         if copy is None or watch is None or copy.is_full or is_heavy:
             return self._begin(function, own)
         roots = {**copy.roots, **{k: one for k, one in own.items() if k not in copy.roots}}
@@ -198,11 +204,11 @@ class Copies:
             return self._begin(function, roots, examined)
         if has_same_values:
             grown = ProgramCopy(examined, roots, copy) if is_grown else copy
-            return self._keep(function, grown, examined, watch.places)
+            return self._keep(function, grown, examined, watch)
         if is_grown or examined.pickled.code_parts != copy.examined.pickled.code_parts:
             return self._begin(function, roots, examined)
         # The values are equal, but calls may also need them to be the same objects.
-        self._keep(function, copy, examined, {})
+        self._keep(function, copy, examined, None)
         is_same = self.watch is not None and self.watch.data == watch.data
         return copy if is_same else self._begin(function, roots, examined)
 
@@ -215,13 +221,13 @@ class Copies:
     ) -> ProgramCopy:
         examined = examined or self._examine(function, roots)
         self.is_used = False
-        return self._keep(function, ProgramCopy(examined, roots, None), examined, {})
+        return self._keep(function, ProgramCopy(examined, roots, None), examined, None)
 
     def _keep(
-        self, function: Function, copy: ProgramCopy, examined: Examination, places: Places
+        self, function: Function, copy: ProgramCopy, examined: Examination, earlier: Watch | None
     ) -> ProgramCopy:
         self._copy = copy
-        self.watch = Watch(examined.pickled, copy.reducer, self._restless, places)
+        self.watch = Watch(examined.pickled, copy.reducer, self._restless, earlier)
         self.watch.add_place(function.place)
         return copy
 
