@@ -80,8 +80,8 @@ class Quick(InFolder):
 
     def test_caches_stay_until_a_variable_changes(self):
         global RATE
-        loaded, point = self.call(predict_point, Point(2))
-        self.assertEqual((point, self.call(predict)), (Point(2), (loaded, 1)))
+        loaded, _ = self.call(predict)
+        self.assertEqual(self.call(predict_point, Point(2)), (loaded, Point(2)))
         self.assertEqual([self.call(lambda: predict(x)) for x in "ab"], [(loaded, 1)] * 2)  # noqa: B023
         RATE = 2
         again, rate = self.call(predict)
@@ -223,6 +223,24 @@ class Slow(InFolder):
                 print([one.result() for one in futures])
         """) as run:
             self.assertEqual(run.stdout.read(), "[20, ';', 30, '|', 30, ';']\n")
+
+    def test_a_further_module_comes_as_it_was_and_needs_no_other_process(self):
+        with script("""
+            import importlib, os, pathlib, time, acme_js
+            def write(factor):
+                text = f"import os\\ndef times(x): return {factor} * x, os.getpid()"
+                pathlib.Path("later.py").write_text(text)
+            write(2)
+            with acme_js.Executor(1, local=True) as pool:
+                pid = pool.submit(os.getpid).result()
+                pool.submit(time.sleep, 1)
+                import later
+                future = pool.submit(later.times, 10)
+                write(300)
+                print(future.result() == (20, pid))
+                print(pool.submit(importlib.reload(later).times, 10).result()[0])
+        """) as run:
+            self.assertEqual(run.stdout.read(), "True\n3000\n")
 
     def test_ctrl_c_reaches_the_calls_unless_they_ignore_it(self):
         for initializer, wanted in ("None", "KeyboardInterrupt()"), ("ignore", "None"):

@@ -47,7 +47,7 @@ class PoolCalls:
         assert line.current is not None
         self._calls, self._line, self._rules = calls, line.current, rules
         self._notebook = calls.notebook
-        self._copy = SentCopy(-1, {}, [])
+        self._copy = SentCopy(-1, {}, [], {}, {})
         self._carried: dict[str, Any] = {}
         #: Whether the loaded layers are those of ``_copy``, and may serve the next call.
         self._has_state = False
@@ -121,6 +121,9 @@ class PoolCalls:
         if copy.lineage != self._copy.lineage:
             self._has_state = False
         self._copy = copy
+        if copy.texts or copy.paths:
+            finder = self._calls.finder
+            finder.replace({**copy.texts, **finder.texts}, {**copy.paths, **finder.paths})
         self._is_complete = False
 
     def _answer(self, number: int, names: Sequence[str], sent: Any, is_fresh: bool) -> None:

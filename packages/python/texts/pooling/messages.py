@@ -57,3 +57,6 @@ class SentCopy(NamedTuple):
     entries: dict[str, bytes]
     #: The names by which that code may reach the variables of the user's modules.
     names: list[str]
+    #: The sources of those modules by path, and the paths that an import would not find, by name.
+    texts: dict[str, str]
+    paths: dict[str, str]

@@ -91,11 +91,11 @@ class Calls:
         self._counts_writes = False
         #: How long the last call has taken, without our work around it.
         self.seconds = 0.0
-        self._finder = modules.StoredModules({}, {})
+        self.finder = modules.StoredModules({}, {})
         # The import hooks outlive the last garbage collection. If they held the function, the
         # files in its module's variables would never be flushed.
         this = weakref.ref(self)
-        self._finder.listeners.append(
+        self.finder.listeners.append(
             lambda *code: (streams := getattr(this(), "streams", None)) and streams.note_code(*code)
         )
         self._observer: Any = None
@@ -108,7 +108,7 @@ class Calls:
         if self._observer is None:
             self._library = native.Library(spec.get("records"))
             project, has_library = modules.project_of(spec), self._library.is_loaded
-            self.variables, self._observer = pools.share(self._finder, project, has_library)
+            self.variables, self._observer = pools.share(self.finder, project, has_library)
         # Unset Jupyter's inline Matplotlib backend, which needs a notebook to draw in.
         if "pickled" in spec and "backend_inline" in os.environ.get("MPLBACKEND", ""):
             del os.environ["MPLBACKEND"]
@@ -136,7 +136,7 @@ class Calls:
         else:
             debugger.refuse_breakpoints()
         module = self._set_up_imports(spec)
-        self.reports = Reports(self._observer, self._finder, self._library)
+        self.reports = Reports(self._observer, self.finder, self._library)
         self.streams = Streams(module, spec)
         self.warned = Warned(spec.get("pickled", {}).get("warningFilters", ()))
         self._choose_function({**spec, "module": module})
@@ -186,13 +186,13 @@ class Calls:
         if "keptFor" in spec:
             from _acme.reusing.reuse import Reuse
 
-            self.reuse = self.reuse or Reuse(spec, self._finder, self._observer)
+            self.reuse = self.reuse or Reuse(spec, self.finder, self._observer)
             self.reuse.is_strict = spec["keptFor"] == "same code"
         module, stored = modules.prepare(spec)
         command_line = spec.get("commandLine", {})
         sys.argv = [command_line.get("script", sys.argv[0]), *command_line.get("args", ())]
         context_reads.watch(self._observer.places, self._observer.note)
-        self._finder.replace(stored.texts, stored.paths)
+        self.finder.replace(stored.texts, stored.paths)
         return module
 
     def _choose_function(self, spec: dict[str, Any]) -> None:

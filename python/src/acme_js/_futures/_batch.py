@@ -125,8 +125,11 @@ class Batch:
         has_initializer = INITIALIZER in self.pickled.code_parts
         return hashlib.sha256(self.archive.entries["process"] * has_initializer).hexdigest()
 
-    def _names(self) -> list[str]:
-        return self.pickled.found.names()
+    def _of_modules(self) -> list[Any]:
+        """What decides which of the user's modules a map sends."""
+        found = self.pickled.found
+        own = sorted(found.modules & found.users_modules.files.keys())
+        return [own, own and found.names()]
 
     def _context(self) -> str:
         """A digest of all that a map gives its processes besides functions and arguments."""
@@ -134,8 +137,7 @@ class Batch:
         digest = hashlib.sha256()
         for name, data in self.archive.entries.items():
             digest.update(data if name.startswith(_OF_PROCESS) else b"")
-        own = sorted(found.modules & found.users_modules.files.keys())
-        state: list[Any] = [own, own and self._names(), found.users_modules.search_path]
+        state: list[Any] = [*self._of_modules(), found.users_modules.search_path]
         state += [self.pickled.other_parts(), sorted(found.writable_files)]
         state += [os.getcwd(), sys.argv, vars(os.environ)["_data"]]
         digest.update(repr(state).encode(errors="replace"))

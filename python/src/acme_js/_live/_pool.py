@@ -32,6 +32,12 @@ class _Map(NamedTuple):
     id: int
     context: str
     origin: Origin
+    #: The sources that its processes have of the user's modules.
+    texts: dict[str, str]
+
+    def suits(self, copy: ProgramCopy) -> bool:
+        is_alike = self.context == copy.examined.context and self.origin.suits(copy.examined)
+        return is_alike and all(self.texts.get(k, one) == one for k, one in copy.texts.items())
 
 
 class LivePool:
@@ -124,9 +130,10 @@ class LivePool:
             warn(text)
         # Workers may come at the next try.
         self._maps = [one for one in self._maps if one.id not in stopped]
-        alike = (one for one in self._maps if one.context == examined.context)
-        found = next((one for one in alike if one.origin.suits(examined)), None)
+        found = next((one for one in self._maps if one.suits(copy)), None)
         found = found or self._begin(copy, count)
+        found.origin.stamps.update(examined.stamps)
+        found.texts.update(copy.texts)
         self.server.buffers.hold(copy.files, copy.buffers)
         self.server.buffers.release(latest[0].files if latest else ())
         self._latest, self._copies.is_used = (copy, found.id), True
@@ -142,7 +149,7 @@ class LivePool:
         if (generators := examined.pickled.generators) is not None:
             generators.count_map()
         number = server.grow(request, {"output": "memory"}, has_output=True)
-        self._maps.append(_Map(number, examined.context, examined.origin()))
+        self._maps.append(_Map(number, examined.context, examined.origin(), {}))
         return self._maps[-1]
 
     def note_wait(self) -> None:

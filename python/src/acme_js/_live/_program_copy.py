@@ -8,8 +8,11 @@ Start at ``Copies.current`` and ``Copies.extend``.
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import itertools
+import os
+import tokenize
 import types
 from collections.abc import Hashable, Iterable
 from typing import Any, NamedTuple
@@ -84,9 +87,21 @@ class Examination(Batch):
         used: dict[int, Any] | None = {} if splits_generators else None
         super().__init__(roots, name, Calls.of_columns({}, [], 1), initializer, used, is_held=True)
 
-    def _names(self) -> list[str]:
-        """They come with each copy, so a further function needs no other processes."""
+    def _of_modules(self) -> list[Any]:
+        """Each copy brings its modules, so a further function needs no other processes."""
         return []
+
+    def module_texts(self) -> dict[str, str]:
+        """The sources of the user's modules that calls may import, by path."""
+        found = self.pickled.found
+        if found.modules.isdisjoint(found.users_modules.files):
+            return {}
+        texts = {}
+        for path, _ in self.pickled.request.get("searched", {}).get("modules", ()):
+            # The worker reports a file that cannot be read.
+            with contextlib.suppress(OSError, SyntaxError, ValueError), tokenize.open(path) as file:
+                texts[path] = file.read()
+        return texts
 
 
 class ProgramCopy:
@@ -113,6 +128,9 @@ class ProgramCopy:
             **(earlier.buffers if earlier else {}),
             **examined.archive.buffers,
         }
+        self.texts = examined.module_texts()
+        modules = found.users_modules
+        self._pinned = {name: os.path.abspath(path) for name, path in modules.pinned.items()}
         self._names = found.names()
         self.is_full = len(roots) >= ROOTS_MAX or len(self.layers) >= LAYERS_MAX
         #: The imported definitions that are examined and that pickle can name, by id.
@@ -146,7 +164,7 @@ class ProgramCopy:
         return self._definitions[layer, position]
 
     def sent(self) -> tuple[Any, ...]:
-        return tuple(SentCopy(self.lineage, self.entries, self._names))
+        return tuple(SentCopy(self.lineage, self.entries, self._names, self.texts, self._pinned))
 
 
 _OWN_PACKAGES = {"builtins", "copyreg", "_acme", "cloudpickle"}
