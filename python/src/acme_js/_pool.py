@@ -6,6 +6,8 @@ Each method submits rows of arguments, and hands their futures to a class of ``_
 from __future__ import annotations
 
 import contextlib
+import dis
+import functools
 import itertools
 import multiprocessing.pool
 import os
@@ -20,6 +22,9 @@ from acme_js._pool_results import AsyncResult, Callbacks, Results
 
 T = TypeVar("T")
 Callback = Callable[[Any], object] | None
+
+#: A pool whose initializer may read a queue starts its processes after this long without a call.
+START_SECONDS = 0.5
 
 _RUN, _CLOSE, _TERMINATE = "RUN", "CLOSE", "TERMINATE"
 
@@ -88,8 +93,14 @@ class Pool(multiprocessing.pool.Pool):
         self._lock = threading.Lock()
         #: The threads that read the iterables of ``imap``.
         self._readers: set[threading.Thread] = set()
+        #: Whether there is an initializer that no call has yet caused to run.
+        self._owes_start = initializer is not None and not options.get("output_dir")
         self._state = _RUN
         _pools.add(self)
+        if self._owes_start and _may_consume(initializer):
+            timer = threading.Timer(START_SECONDS, self._start_without_calls)
+            timer.daemon = True
+            timer.start()
 
     def apply(
         self, func: Callable[..., T], args: Iterable[Any] = (), kwds: Mapping[str, Any] = {}
@@ -110,7 +121,7 @@ class Pool(multiprocessing.pool.Pool):
 
         One thread runs all callbacks, each before its result is ready.
         """
-        self._check_running()
+        self._accept_calls()
         futures = self._executor._submit_rows(func, [tuple(args)], dict(kwds))
         return AsyncResult(self, futures, (callback, error_callback), is_single=True)
 
@@ -154,7 +165,7 @@ class Pool(multiprocessing.pool.Pool):
         error_callback: Callback = None,
     ) -> AsyncResult:
         """Like ``starmap``, but returns an ``AsyncResult`` at once."""
-        self._check_running()
+        self._accept_calls()
         chunksize = max(chunksize or 1, 1)
         futures: list[Future[Any]] = []
         for _, rows in itertools.groupby([tuple(one) for one in iterable], len):
@@ -179,6 +190,7 @@ class Pool(multiprocessing.pool.Pool):
 
     def close(self) -> None:
         """Accepts no further calls. The workers end once the submitted ones have."""
+        self._start_without_calls()
         with self._lock:
             if self._state == _RUN:
                 self._state = _CLOSE
@@ -221,6 +233,21 @@ class Pool(multiprocessing.pool.Pool):
         if self._state != _RUN:
             raise ValueError("Pool not running")
 
+    def _accept_calls(self) -> None:
+        self._check_running()
+        self._owes_start = False
+
+    def _start_without_calls(self) -> None:
+        """Runs the initializer in each process, since some programs do all their work in it."""
+        with self._lock:
+            if not self._owes_start or self._state != _RUN:
+                return
+            self._owes_start = False
+            # No process may take another's call, or that one would be stopped in its initializer.
+            barrier = multiprocessing.get_context("fork").Barrier(self.size)
+            for future in self._executor._submit_rows(barrier.wait, [()] * self.size, {}):
+                future.add_done_callback(lambda _: barrier.abort())
+
     def _iterate(
         self,
         func: Callable[[Any], Any],
@@ -235,7 +262,7 @@ class Pool(multiprocessing.pool.Pool):
             target=self._read, args=(func, iterable, chunksize, results), daemon=True
         )
         with self._lock:
-            self._check_running()
+            self._accept_calls()
             self._readers.add(reader)
             reader.start()
         return results
@@ -262,6 +289,19 @@ class Pool(multiprocessing.pool.Pool):
     def _end_if_closed(self) -> None:
         if self._state == _CLOSE and not self._readers:
             self._executor.shutdown(wait=False)
+
+
+def _may_consume(initializer: Any) -> bool:
+    """Whether it may be a loop over a queue. Others wait for the first call, because a process
+    that starts before the function is known may have to be replaced.
+    """
+    while type(initializer) is functools.partial:
+        initializer = initializer.func
+    code = getattr(initializer, "__code__", None)
+    if code is None or {"get", "get_nowait", "recv"}.isdisjoint(code.co_names):
+        return False
+    jumps = (one for one in dis.get_instructions(code) if one.opcode in dis.hasjrel + dis.hasjabs)
+    return any(one.argval <= one.offset for one in jumps)
 
 
 def _batch_calls(chunksize: int) -> int:

@@ -28,6 +28,13 @@ NOT_APPLICABLE = {
         Shutdown.context_manager_shutdown Shutdown.del_shutdown Shutdown.shutdown_no_wait
         Deadlock.shutdown_deadlock_pickle PoolLifetime.pool_worker_lifetime
     """,
+    "it expects the pool to break, where only the call fails, with the error that was raised": """
+        FailingInitializer.initializer Deadlock.error_at_task_unpickle
+        Deadlock.exit_at_task_unpickle Deadlock.error_during_result_unpickle_in_result_handler
+        Deadlock.exit_during_result_unpickle_in_result_handler
+    """,
+    "sys.exit in a call gives a RuntimeError": "Deadlock.exit_during_func_exec_on_worker",
+    "its result is a lambda, which can be returned": "PoolErrors.unpickleable_result",
 }
 
 
@@ -42,8 +49,8 @@ def with_acme(flag, script):
     return assert_python_ok(flag, script, **paths)
 
 
-# Some of the tests allow less time than a job needs to start. Without its commands, SLURM is neither
-# used nor mentioned on stderr.
+# Some of the tests allow less time than a job needs to start. Without its commands, SLURM is
+# neither used nor mentioned on stderr.
 commands = tempfile.TemporaryDirectory()
 os.symlink(shutil.which("node"), os.path.join(commands.name, "node"))
 os.environ["PATH"] = commands.name
@@ -75,7 +82,7 @@ BASES = {
     "AsCompleted": (executors.AsCompletedTests, Started),
     "Initializer": (executors.InitializerMixin, OfExecutor),
     "FailingInitializer": (executors.FailingInitializerMixin, OfExecutor),
-    "Shutdown": (executors.ProcessPoolShutdownTest, OfExecutor),
+    "Shutdown": (executors.ProcessPoolShutdownTest, Started),
     "Deadlock": (executors.ExecutorDeadlockTest, OfExecutor),
     "Pool": (pools._TestPool, OfPool, unittest.TestCase),
     "PoolErrors": (pools._TestPoolWorkerErrors, OfPool, unittest.TestCase),

@@ -127,6 +127,22 @@ class Slow(InFolder):
             self.assertRaises(KeyboardInterrupt, pool.map, time.sleep, [2] * 100)
             self.assertEqual(pool.apply_async(abs, [-1]).get(30), 1)
 
+    def test_an_initializer_may_do_all_the_work(self):
+        def consume(inputs, outputs):
+            for x in iter(inputs.get, None):
+                time.sleep(x)
+                outputs.put(x)
+
+        inputs, outputs = multiprocessing.Queue(), multiprocessing.Queue()
+        pool = acme_js.Pool(2, consume, (inputs, outputs), local=True)
+        inputs.put(0)
+        self.assertEqual(outputs.get(timeout=60), 0)
+        for x in (2, None, None):
+            inputs.put(x)
+        pool.close()
+        pool.join()
+        self.assertEqual(outputs.get(timeout=5), 2)
+
     def test_a_callback_terminates_the_pool(self):
         pool = acme_js.Pool(2, local=True)
         pool.apply_async(time.sleep, [600])

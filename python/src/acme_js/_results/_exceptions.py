@@ -42,8 +42,8 @@ def exception_from(data: bytes, values: Values | None = None) -> BaseException:
             break
     if not isinstance(error, BaseException):
         error = _look_alike(*sent.likeness)
-    cause = _RemoteTraceback("".join(["\n", sent.traceback, *problems[:1]]))
-    BaseException.__setattr__(error, "__cause__", cause)
+    text: Any = "".join(["\n", sent.traceback, *problems[:1]])
+    BaseException.__setattr__(error, "__cause__", _RemoteTraceback(text))
     return error
 
 
