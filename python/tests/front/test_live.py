@@ -12,6 +12,7 @@ import subprocess
 import sys
 import textwrap
 import time
+import weakref
 from concurrent.futures.process import BrokenProcessPool
 from pathlib import Path
 
@@ -80,7 +81,11 @@ class Quick(InFolder):
 
     def test_caches_stay_until_a_variable_changes(self):
         global RATE
-        loaded, _ = self.call(predict)
+        local = np.zeros(3)
+        freed = weakref.ref(local)
+        loaded, _ = self.call(predict, local)
+        del local
+        self.assertIsNone(freed())
         self.assertEqual(self.call(predict_point, Point(2)), (loaded, Point(2)))
         self.assertEqual([self.call(lambda: predict(x)) for x in "ab"], [(loaded, 1)] * 2)  # noqa: B023
         RATE = 2
@@ -241,6 +246,22 @@ class Slow(InFolder):
                 print(pool.submit(importlib.reload(later).times, 10).result()[0])
         """) as run:
             self.assertEqual(run.stdout.read(), "True\n3000\n")
+
+    def test_a_definition_that_is_made_again_replaces_the_first(self):
+        with script("""
+            import acme_js
+            with acme_js.Executor(1, local=True) as pool:
+                for text in "1", "2", "2":
+                    exec(f"def inner(): return {text}")
+                    class Box: pass
+                    def make(): return Box()
+                    print(pool.submit(inner).result(), type(pool.submit(make).result()) is Box)
+                def inner(): return 3
+                pool.submit(make).result()
+                def outer(): return inner()
+                print(pool.submit(outer).result())
+        """) as run:
+            self.assertEqual(run.stdout.read(), "1 True\n2 True\n2 True\n3\n")
 
     def test_ctrl_c_reaches_the_calls_unless_they_ignore_it(self):
         for initializer, wanted in ("None", "KeyboardInterrupt()"), ("ignore", "None"):

@@ -44,10 +44,14 @@ class Holdings:
         # A module may get a variable that the code names.
         self._sized = [vars(sys.modules[one]) for one in reach.modules]
         #: False if the program may set up a library in a way that only an examination shows.
-        self.is_complete = all(map(self._add_set_up, surroundings.set_up.statements()))
+        self.is_complete = all(map(self._add_set_up, surroundings.set_up.take_statements()))
         while self._pending:
             self._add(*self._pending.pop())
         self._lengths = list(map(len, self._sized))
+
+    def objects(self) -> set[int]:
+        """Returns the ids of the data and definitions, whose identity a call could observe."""
+        return {key for key, one in self._seen.items() if type(one) is not tuple}
 
     def reached_from(self, definition: Any) -> set[int]:
         """Returns the ids of the objects that a call of the definition may use."""
@@ -119,6 +123,10 @@ class Holdings:
 
     def _add_definition(self, value: Any) -> None:
         key, owner = id(value), getattr(value, "__name__", "")
+        main, name = vars(sys.modules["__main__"]), getattr(value, "__qualname__", "")
+        if main.get(name) is value:
+            # A process has it under that name, also if no code names it so far.
+            self._add_variables(key, main, [name])
         if isinstance(value, type):
             # The first pickle of an instance would store this in the class.
             with contextlib.suppress(Exception):

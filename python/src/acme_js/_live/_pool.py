@@ -23,6 +23,8 @@ from acme_js._options import initializer_of, new_seed
 
 #: The most maps that stay open.
 MAPS_MAX = 100
+#: How often one submission may find further definitions in its arguments.
+EXAMINATIONS_MAX = 20
 
 #: The options that concern each call, which therefore needs a lease of its own.
 _OF_EACH_CALL = ("time_limit", "retries", "checkpoints")
@@ -111,13 +113,17 @@ class LivePool:
     ) -> tuple[Encoder, list[Encoded]]:
         copy, wanted = self._copies.current(function), []
         each = [[submitted, *args, *keywords.values()] for args, keywords in rows]
-        while True:
+        for _ in range(EXAMINATIONS_MAX):
             encoder = Encoder(copy, self._generators, self.server.sent_bytes)
             unexamined = encoder.prepare(each)
             if not unexamined and self._copies.confirm(function, encoder.has_other_code):
                 return encoder, list(map(encoder.encode, each))
             wanted += unexamined
             copy = self._copies.extend(function, wanted)
+        raise TypeError(
+            f"the arguments of {function.name} make a new class or function whenever they are "
+            "pickled: define that once, at the top level"
+        )
 
     def _map_of(self, copy: ProgramCopy, count: int) -> int:
         """Returns a map whose processes suit the copy, and starts one if there is none."""
@@ -136,7 +142,8 @@ class LivePool:
         found.texts.update(copy.texts)
         self.server.buffers.hold(copy.files, copy.buffers)
         self.server.buffers.release(latest[0].files if latest else ())
-        self._latest, self._copies.is_used = (copy, found.id), True
+        self._latest = copy, found.id
+        self._copies.note_use()
         return found.id
 
     def _begin(self, copy: ProgramCopy, count: int) -> _Map:

@@ -180,8 +180,7 @@ class Copies:
         self._initializer, self._keeps_state = initializer, keeps_state
         self._copy: ProgramCopy | None = None
         self.watch: Watch | None = None
-        #: Whether calls have got the latest copy.
-        self.is_used = False
+        self._is_used = self._may_add_layer = False
         self._restless: set[str] = set()
         self._advanced: dict[int, Any] = {}
 
@@ -218,7 +217,8 @@ class Copies:
             # The cause may be a variable that only earlier calls have needed.
             return self._begin(function, own)
         is_grown = len(roots) > len(copy.roots)
-        if examined.context != copy.examined.context or (is_grown and not self._may_add_layer):
+        may_grow = self._is_used and self._may_add_layer and self._keeps_state
+        if examined.context != copy.examined.context or (is_grown and not may_grow):
             return self._begin(function, roots, examined)
         if has_same_values:
             grown = ProgramCopy(examined, roots, copy) if is_grown else copy
@@ -227,18 +227,21 @@ class Copies:
             return self._begin(function, roots, examined)
         # The values are equal, but calls may also need them to be the same objects.
         self._keep(function, copy, examined, None)
-        is_same = self.watch is not None and self.watch.data == watch.data
-        return copy if is_same else self._begin(function, roots, examined)
+        if self.watch is not None and self.watch.objects != watch.objects:
+            self._copy, self._is_used = ProgramCopy(examined, roots, None), False
+        # A layer would rely on names that its processes may have bound to other objects.
+        self._may_add_layer = not self._is_used
+        return self._copy or copy
 
-    @property
-    def _may_add_layer(self) -> bool:
-        return self.is_used and self._keeps_state
+    def note_use(self) -> None:
+        """Calls have got the latest copy."""
+        self._is_used = True
 
     def _begin(
         self, function: Function, roots: Roots, examined: Examination | None = None
     ) -> ProgramCopy:
         examined = examined or self._examine(function, roots)
-        self.is_used = False
+        self._is_used, self._may_add_layer = False, True
         return self._keep(function, ProgramCopy(examined, roots, None), examined, None)
 
     def _keep(

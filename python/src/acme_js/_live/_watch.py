@@ -54,7 +54,7 @@ class Watch:
         self._reducer, self._restless = reducer, restless
         self._holdings = holdings = Holdings(pickled)
         self._held = holdings.read()
-        self.data = holdings.data.keys()
+        self.objects = holdings.objects()
         self._small: list[Any] = []
         self.large: dict[int, _Large] = {}
         for key, (name, value) in holdings.data.items():

@@ -100,11 +100,18 @@ class SetUp:
             is_corrected = any(x.label == step.label and x.cell > step.cell for x in steps[at:])
             self._add(step, may_fail=initializer is not None or is_corrected)
 
-    def statements(self) -> Iterator[Event]:
-        """Yields the statements that are steps, or would be if they had run."""
-        for chain, expression, make, event in self._candidates:
-            if make(chain, expression, event) and chain.library in self._reach:
-                yield event
+    def take_statements(self) -> list[Event]:
+        """Returns the statements that are steps, or would be if they had run.
+
+        It then forgets all statements, which hold the local variables of the running functions.
+        """
+        candidates, self._candidates = self._candidates, []
+        self.history.events.clear()
+        return [
+            event
+            for chain, expression, make, event in candidates
+            if make(chain, expression, event) and chain.library in self._reach
+        ]
 
     def _add(self, step: _Step, may_fail: bool) -> None:
         function = step.variables is not None and _function_of(step)
