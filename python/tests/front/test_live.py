@@ -12,6 +12,7 @@ import subprocess
 import sys
 import textwrap
 import time
+import warnings
 import weakref
 from concurrent.futures.process import BrokenProcessPool
 from pathlib import Path
@@ -262,6 +263,40 @@ class Slow(InFolder):
                 print(pool.submit(outer).result())
         """) as run:
             self.assertEqual(run.stdout.read(), "1 True\n2 True\n2 True\n3\n")
+
+    def test_a_changed_file_costs_no_item_of_the_initializers_queue(self):
+        with script("""
+            import functools, multiprocessing, pathlib, acme_js
+            def take(queue):
+                global gpu
+                gpu = queue.get(timeout=5)
+            @functools.cache
+            def load(): return pathlib.Path("data").read_text()
+            def work(): return gpu, load()
+            gpus = multiprocessing.Queue()
+            gpus.put(7)
+            with acme_js.Executor(1, None, take, [gpus], local=True) as pool:
+                for text in "a", "bb", "ccc":
+                    pathlib.Path("data").write_text(text)
+                    print(*pool.submit(work).result())
+        """) as run:
+            self.assertEqual(run.stdout.read(), "7 a\n7 bb\n7 ccc\n")
+
+    def test_an_initializer_may_read_a_file_that_it_then_changes(self):
+        def count():
+            Path("count").write_text(read("count") + "x")
+            subprocess.run("cat count >/dev/null; sleep 0.1; echo >>count", shell=True, check=True)
+
+        with acme_js.Executor(1, initializer=count, local=True) as pool:
+            self.assertEqual([pool.submit(abs, -x).result(30) for x in range(3)], [0, 1, 2])
+
+    def test_warnings_are_errors_only_while_the_program_says_so(self):
+        errors = []
+        with warnings.catch_warnings(), acme_js.Executor(1, local=True) as pool:
+            for action in "error", "ignore":
+                warnings.simplefilter(action, UserWarning)
+                errors.append(type(pool.submit(warnings.warn, "late").exception()))
+        self.assertEqual(errors, [UserWarning, type(None)])
 
     def test_ctrl_c_reaches_the_calls_unless_they_ignore_it(self):
         for initializer, wanted in ("None", "KeyboardInterrupt()"), ("ignore", "None"):

@@ -56,6 +56,10 @@ export class ProcessReads {
     return undefined;
   }
 
+  protected forgetEntries(): void {
+    this.#entries.clear();
+  }
+
   protected get fileCount(): number {
     return this.#entries.size;
   }

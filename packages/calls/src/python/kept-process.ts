@@ -58,7 +58,13 @@ export class KeptProcess {
     if (round <= this.#checkedRound) return this.#isOutdated;
     this.#checkedRound = round;
     this.#isOutdated ||= this.reads.hasChangedData();
-    return this.#isOutdated;
+    const { served } = this.#spec;
+    const goesOn = "pickled" in served && served.pickled?.pool?.keepsProcess === true;
+    if (!this.#isOutdated || !goesOn) return this.#isOutdated;
+    // Such a process only drops the state of the script.
+    this.reads.startAnew();
+    this.#isOutdated = false;
+    return true;
   }
 
   get isUnloaded(): boolean {
@@ -121,6 +127,8 @@ export class KeptReads extends ProcessReads {
   readonly #modules = new Set<string>();
   /** The files that it has read, and that no result depends on: those of caches, and what its calls wrote. */
   readonly #otherFiles = new Map<string, FileStamp>();
+  /** Why `startAnew` was needed. */
+  #forgotten: string | undefined;
   /** The first reason why the process may have read further files. */
   gap: string | undefined;
   /** Whether an entry of those maps is named by the arguments of its call. */
@@ -181,8 +189,15 @@ export class KeptReads extends ProcessReads {
     return super.reuseBlocker() !== undefined;
   }
 
+  /** Forgets the data that was read. A library may still hold it, so no other map gets the process. */
+  startAnew(): void {
+    this.#forgotten ??= super.reuseBlocker();
+    this.forgetEntries();
+    this.#otherFiles.clear();
+  }
+
   override reuseBlocker(): string | undefined {
-    const reason = super.reuseBlocker();
+    const reason = this.#forgotten ?? super.reuseBlocker();
     if (reason !== undefined) return reason;
     for (const [path, stamp] of this.#otherFiles) {
       const now = stampOf(path);

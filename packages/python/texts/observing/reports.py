@@ -61,6 +61,9 @@ class Reports:
         self._peeked = (self._peeked if len(self._peeked) < PEEKED_MAX else set()) | reads
         return is_new or len(pending) > PEEKED_MAX
 
+    def forget_peeked(self) -> None:
+        self._peeked = set()
+
     def take(self, has_result: bool) -> dict[str, Any]:
         """Returns the report of the activity since the last one, omitting what is empty."""
         self._observer.variables.end_call()

@@ -7,7 +7,6 @@ protocol. Start at ``PoolCalls.lease``.
 from __future__ import annotations
 
 import marshal
-import math
 import resource
 import time
 from collections.abc import Callable, Sequence
@@ -54,7 +53,7 @@ class PoolCalls:
         #: Whether all layers of ``_copy`` have been loaded.
         self._is_complete = False
         self._references = values.References(())
-        self._round = math.inf
+        self._has_made_calls = False
         self._environment = ""
         self._children = resource.getrusage(resource.RUSAGE_CHILDREN)
 
@@ -68,7 +67,7 @@ class PoolCalls:
         words = iter(environment.split("\0"))
         others = (one for one in zip(words, words) if one[0] not in _OF_CALL)
         self._environment = "".join(f"{name}\0{value}\0" for name, value in others)
-        self._round = math.inf
+        self._has_made_calls = False
         self._line.tell(marshal.dumps((messages.OPENED, number)))
         try:
             while self._take(number, self._hear()):
@@ -92,7 +91,11 @@ class PoolCalls:
         """Carries out a message. Returns whether the lease goes on."""
         if not data:
             # A file that this process may have cached has changed.
-            self._line.retire()
+            if self._rules["keepsProcess"]:
+                self._has_state = False
+                self._calls.reports.forget_peeked()
+            else:
+                self._line.retire()
             return False
         kind, lease, *rest = marshal.loads(data)
         if lease != number:
@@ -103,11 +106,11 @@ class PoolCalls:
             self._line.retire()
         return self._run_chunk(*rest) if kind == messages.CHUNK else kind == messages.RECALL
 
-    def _run_chunk(self, round_: int, copy: Any, folder: str, calls: Sequence[Any]) -> bool:
+    def _run_chunk(self, is_checked: bool, copy: Any, folder: str, calls: Sequence[Any]) -> bool:
         # The worker can tell whether a file has changed only once it knows that it was read.
-        if round_ > self._round and self._calls.reports.has_new_reads():
+        if is_checked and self._has_made_calls and self._calls.reports.has_new_reads():
             return False
-        self._round = round_
+        self._has_made_calls = True
         if copy is not None:
             self._adopt(SentCopy(*copy))
         self._carried = {"entries": self._copy.entries, "folder": folder}

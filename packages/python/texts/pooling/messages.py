@@ -2,11 +2,12 @@
 
 To a process, where ``lease`` is the number of the lease that it is meant for:
 
-    CHUNK, lease, round, copy, folder, calls   calls to make in order, each answered before the next
-    RECALL, lease                              start no further call of the last chunk
-    END, lease, retires                        end the lease, and perhaps the process
+    CHUNK, lease, is_checked, copy, folder, calls   calls to make, each answered before the next
+    RECALL, lease                                   start no further call of the last chunk
+    END, lease, retires                             end the lease, and perhaps the process
 
-``folder`` has the files of large buffers.
+With ``is_checked``, the worker has compared the files that it knows the process to have read. If
+one has changed, the message is empty instead. ``folder`` has the files of large buffers.
 ``copy`` is None if the process has the copy of the program that the calls need. Otherwise it has
 the fields of ``SentCopy``. A call is ``(number, keyword names, values, is_fresh)``. ``values`` is a
 list with the function and each argument, or one ``PICKLED`` or ``LAYERED`` of all of them.

@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 import numpy
 
 from _acme.kernel.archive import BUNDLE_SUFFIX, linked_entry
+from _acme.serving import warned
 from acme_js._arguments import Calls
 from acme_js._fingerprints._digests import joined
 from acme_js._fingerprints._variables import INITIALIZER, VERSION, Separated
@@ -139,6 +140,7 @@ class Batch:
             digest.update(data if name.startswith(_OF_PROCESS) else b"")
         state: list[Any] = [*self._of_modules(), found.users_modules.search_path]
         state += [self.pickled.other_parts(), sorted(found.writable_files)]
+        state += warned.deciding_errors(self.pickled.surroundings.warning_filters)
         state += [os.getcwd(), sys.argv, vars(os.environ)["_data"]]
         digest.update(repr(state).encode(errors="replace"))
         return digest.hexdigest()

@@ -67,7 +67,8 @@ class Request(NamedTuple):
 class Chunk(NamedTuple):
     line: int
     lease: int
-    round: int
+    #: None unless the files that the process has read must be compared first.
+    round: int | None
     #: None if the process has that of the calls.
     copy: Any
     calls: list[Any]
@@ -96,18 +97,21 @@ Command = Request | Chunk | Recall | End | Drop
 
 @dataclasses.dataclass
 class _Process:
+    #: The last submission for which its files are known to be unchanged.
+    submitted: int
     lease: _Lease | None = None
     copy: Any = None
     tasks: float = 0
-    #: Rises whenever its files must be compared again, as after the submission ``submitted``.
+    #: Rises whenever its files must be compared again.
     round: int = 0
-    submitted: int = -1
 
 
 @dataclasses.dataclass(eq=False)
 class _Lease:
     id: int
     map: int
+    #: The last submission before it was requested.
+    submitted: int
     #: The line of its process, while it is open.
     line: int | None = None
     opened_at: float | None = None
@@ -186,8 +190,8 @@ class Dispatch:
         if lease.opened_at is None:
             self._coming[lease.map] -= 1
         self._proven.add(lease.map)
-        process = self._processes.setdefault(line, _Process())
-        process.lease, process.submitted = lease, -1
+        # A file that always counts as changed would otherwise replace one process after another.
+        self._processes.setdefault(line, _Process(lease.submitted)).lease = lease
         lease.line, lease.opened_at, lease.changed_at, lease.is_spent = line, now, now, False
         self._idle[lease.id] = lease
 
@@ -220,7 +224,7 @@ class Dispatch:
                 self._processes[line].tasks += lease.sent[0].weight
             elif lease.sent:
                 # It has not read the chunk.
-                self._processes[line].copy = None
+                self._processes[line].copy, self._processes[line].submitted = None, -1
             self._detach(lease, was_running=has_raised)
             self._settle(lease)
 
@@ -324,11 +328,12 @@ class Dispatch:
         lease.sent += calls
         lease.changed_at = now
         lease.is_spent |= self._rules.is_solo
-        process.round += process.submitted != self._submitted
-        process.submitted = self._submitted
+        is_checked = process.submitted != self._submitted
+        process.round, process.submitted = process.round + is_checked, self._submitted
         copy = None if process.copy is calls[0].copy else calls[0].copy
         process.copy = calls[0].copy
-        self._out.append(Chunk(lease.line, lease.id, process.round, copy, calls))
+        round_ = process.round if is_checked else None
+        self._out.append(Chunk(lease.line, lease.id, round_, copy, calls))
 
     def _request_leases(self) -> None:
         slots = self._usable_slots()
@@ -340,7 +345,7 @@ class Dispatch:
             ids = [next(self._ids) for _ in range(min(count, free))]
             free -= len(ids)
             self._coming[map_id] += len(ids)
-            self._leases.update({one: _Lease(one, map_id) for one in ids})
+            self._leases.update({one: _Lease(one, map_id, self._submitted) for one in ids})
             self._out += [Request(map_id, ids)] if ids else []
 
     def _usable_slots(self) -> int:

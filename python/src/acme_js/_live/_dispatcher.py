@@ -210,7 +210,8 @@ class Dispatcher:
             case Chunk(line, lease, round_, copy, calls):
                 sent = copy and copy.sent()
                 encoded = [one.encoded for one in calls]
-                message = messages.CHUNK, lease, round_, sent, self.server.buffers.folder, encoded
+                folder = self.server.buffers.folder
+                message = messages.CHUNK, lease, round_ is not None, sent, folder, encoded
                 lines.send(line, marshal.dumps(message), round=round_)
             case Recall(line, lease):
                 lines.send(line, marshal.dumps((messages.RECALL, lease)))

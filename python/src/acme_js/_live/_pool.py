@@ -20,6 +20,7 @@ from acme_js._live._dispatcher import Dispatcher
 from acme_js._live._encoding import Encoded, Encoder, SeenGenerators
 from acme_js._live._program_copy import Copies, Function, ProgramCopy
 from acme_js._options import initializer_of, new_seed
+from acme_js._sharing import may_be_shared
 
 #: The most maps that stay open.
 MAPS_MAX = 100
@@ -55,13 +56,15 @@ class LivePool:
         tasks = options.pop("calls_per_process", None) or math.inf
         parallelism = options.get("parallelism") or math.inf
         seed = options["seed"] = new_seed() if options.get("seed") is None else options["seed"]
+        initializer = initializer_of(options)
         self._rules = {"seed": seed, "isSolo": is_solo, "keepsState": keeps_state}
+        self._rules["keepsProcess"] = any(map(_hands_out_values, initializer[1]))
         workers = options.get("n_workers")
         slots = workers if isinstance(workers, int) else 1
         dispatch = Dispatch(Rules(parallelism, tasks, is_solo), slots)
         self._dispatcher = dispatcher = Dispatcher(dispatch, self._settle_after_pause)
         self.server = dispatcher.server = Server(options, display, dispatcher.on_events, dispatcher)
-        self._copies = Copies(initializer_of(options), keeps_state)
+        self._copies = Copies(initializer, keeps_state)
         self._generators = SeenGenerators() if keeps_state else None
         #: Held while calls are pickled and maps are begun.
         self._lock = threading.RLock()
@@ -148,6 +151,12 @@ class LivePool:
 
     def _begin(self, copy: ProgramCopy, count: int) -> _Map:
         examined, server = copy.examined, self.server
+        if self._maps and self._rules["keepsProcess"]:
+            warn(
+                "a setting, an environment variable or a value in a module has changed, so calls "
+                "need new processes, and the initializer runs again: if it takes an item from a "
+                "queue, put in further ones, or use a new pool"
+            )
         if len(self._maps) >= MAPS_MAX:
             self._dispatcher.finish_when_idle(self._maps.pop(0).id)
         where = server.hand_over(examined.archive_of_map())
@@ -216,3 +225,10 @@ class LivePool:
             self._latest = None
         if dispatcher.thread.is_alive():
             dispatcher.thread.join()
+
+
+def _hands_out_values(argument: Any) -> bool:
+    """Whether it is a shared queue or counter. An initializer takes its GPU's number from one, and
+    would find none left in a process that replaces another.
+    """
+    return may_be_shared(argument) and any(hasattr(type(argument), x) for x in ("get", "value"))
