@@ -245,8 +245,14 @@ class Slow(InFolder):
                 write(300)
                 print(future.result() == (20, pid))
                 print(pool.submit(importlib.reload(later).times, 10).result()[0])
+                # As IPython's autoreload does.
+                write(4000)
+                first = later.times
+                first.__code__ = importlib.reload(later).times.__code__
+                later.times = first
+                print(pool.submit(first, 10).result()[0])
         """) as run:
-            self.assertEqual(run.stdout.read(), "True\n3000\n")
+            self.assertEqual(run.stdout.read(), "True\n3000\n40000\n")
 
     def test_a_definition_that_is_made_again_replaces_the_first(self):
         with script("""
@@ -304,6 +310,7 @@ class Slow(InFolder):
                 import signal, time, acme_js
                 def ignore(): signal.signal(signal.SIGINT, signal.SIG_IGN)
                 def work():
+                    time.sleep(0.5)
                     print("begun", flush=True)
                     time.sleep(3)
                 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -311,8 +318,7 @@ class Slow(InFolder):
                     for _ in range(2):
                         future = pool.submit(work)
                         try:
-                            for _ in range(600):
-                                time.sleep(0.1)
+                            time.sleep(60)
                         except KeyboardInterrupt:
                             print(repr(future.exception()), flush=True)
             """

@@ -43,6 +43,8 @@ class _Child:
         self._read, self._write = os.pipe()
 
     def watch(self) -> None:
+        # Starting the next child would otherwise take the signal from a main thread that sleeps.
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
         # The program may reap the child itself.
         with contextlib.suppress(OSError):
             while self._wait() == -signal.SIGINT and (lines := self._lines) is not None:
@@ -62,8 +64,9 @@ class _Child:
         actions += [(os.POSIX_SPAWN_CLOSE, 1), (os.POSIX_SPAWN_CLOSE, 2)]  # type: ignore[list-item]
         command = ["/bin/sh", "-c", "read acme_pool"]
         # Jupyter ignores the signal between cells.
-        defaults = [signal.SIGINT]
-        pid = os.posix_spawn(command[0], command, {}, file_actions=actions, setsigdef=defaults)
+        pid = os.posix_spawn(
+            command[0], command, {}, file_actions=actions, setsigdef=[signal.SIGINT], setsigmask=[]
+        )
         return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
 
 

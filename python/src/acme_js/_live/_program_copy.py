@@ -108,7 +108,7 @@ class ProgramCopy:
     """It never changes. ``earlier`` is the copy to which it adds a layer."""
 
     def __init__(self, examined: Examination, roots: Roots, earlier: ProgramCopy | None) -> None:
-        self.examined, self.roots = examined, roots
+        self.examined, self.roots, self.origin = examined, roots, examined.origin()
         found = examined.pickled.found
         if earlier is None:
             self.lineage = next(_lineages)
@@ -218,7 +218,9 @@ class Copies:
             return self._begin(function, own)
         is_grown = len(roots) > len(copy.roots)
         may_grow = self._is_used and self._may_add_layer and self._keeps_state
-        if examined.context != copy.examined.context or (is_grown and not may_grow):
+        # A module that was reloaded changes no fingerprint.
+        is_alike = examined.context == copy.examined.context and copy.origin.suits(examined)
+        if not is_alike or (is_grown and not may_grow):
             return self._begin(function, roots, examined)
         if has_same_values:
             grown = ProgramCopy(examined, roots, copy) if is_grown else copy
