@@ -17,7 +17,12 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 import joblib
-from joblib.parallel import FallbackToBackend, ParallelBackendBase, get_active_backend
+from joblib.parallel import (
+    FallbackToBackend,
+    ParallelBackendBase,
+    SequentialBackend,
+    get_active_backend,
+)
 
 from acme_js import _clusters
 from acme_js._display import SeriesDisplay
@@ -111,6 +116,9 @@ class AcmeBackend(ParallelBackendBase):
             raise TypeError(f'give {name} to parallel_config(backend="acme"), not to Parallel')
         self._block.has_run_here |= count == 1
         self._block.is_open |= _active_block() is self._block
+        if count == 1 and parallel.timeout is not None:
+            # joblib then warns that the calls that it makes itself have no time limit.
+            raise FallbackToBackend(SequentialBackend(nesting_level=self.nesting_level))
         return count
 
     def start_call(self) -> None:

@@ -84,7 +84,7 @@ BASES = {
     "FailingInitializer": (executors.FailingInitializerMixin, OfExecutor),
     "Shutdown": (executors.ProcessPoolShutdownTest, Started),
     "Deadlock": (executors.ExecutorDeadlockTest, OfExecutor),
-    "Pool": (pools._TestPool, OfPool, unittest.TestCase),
+    "PoolCalls": (pools._TestPool, OfPool, unittest.TestCase),
     "PoolErrors": (pools._TestPoolWorkerErrors, OfPool, unittest.TestCase),
     "PoolLifetime": (pools._TestPoolWorkerLifetime, OfPool, unittest.TestCase),
     "PoolInitializer": (pools.TestInitializers,),

@@ -136,6 +136,7 @@ def _kind_of(value: Any) -> _Kind | None:
 
 
 def _label(value: Any) -> str:
+    """Stored fingerprints hold the labels of locks and pools, so those must not change."""
     names = ancestry(type(value.__self__ if type(value) is types.MethodType else value))
     if isinstance(value, _CTYPES) or "multiprocessing.SynchronizedBase" in names:
         return "a shared multiprocessing.Value, Array, RawValue or RawArray"

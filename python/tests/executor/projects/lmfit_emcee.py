@@ -19,4 +19,4 @@ if __name__ == "__main__":
     np.random.seed(1)
     with Pool(2) as pool:
         options = {"workers": pool, "steps": 20, "nwalkers": 8, "seed": 2, "progress": False}
-        print(lmfit.minimize(residual, start, "emcee", **options).chain[-1].tolist())
+        print(lmfit.Minimizer(residual, start).emcee(**options).chain[-1].tolist())
