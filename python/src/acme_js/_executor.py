@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import collections
 import concurrent.futures
+import contextlib
 import functools
 import itertools
 import os
@@ -203,6 +204,10 @@ class Executor(concurrent.futures.ProcessPoolExecutor):
             self._maps.stop()
         self.shutdown()
 
+    def _outlast_threads(self) -> None:
+        """Leaves it to a ``Pool`` to end this executor when Python exits."""
+        _unfinished.discard(self._maps)
+
     def _submit_rows(
         self,
         fn: Callable[..., Any],
@@ -213,7 +218,7 @@ class Executor(concurrent.futures.ProcessPoolExecutor):
         with self._lock:
             if self._is_shut_down:
                 raise RuntimeError("cannot schedule new futures after shutdown")
-            if _is_exiting:
+            if _is_exiting and self._maps in _unfinished:
                 raise RuntimeError("cannot schedule new futures after interpreter shutdown")
             try:
                 return self._maps.submit(*_unwrapped(fn, rows, keywords), chunksize) if rows else []
@@ -304,7 +309,9 @@ def _results(
 
 
 def _close_in_thread(maps: GrowingMaps | LivePool) -> None:
-    threading.Thread(target=maps.close, daemon=True).start()
+    # From Python 3.12 on, an exit handler cannot start a thread.
+    with contextlib.suppress(RuntimeError):
+        threading.Thread(target=maps.close, daemon=True).start()
 
 
 _is_exiting = False

@@ -5,6 +5,7 @@ Each method submits rows of arguments, and hands their futures to a class of ``_
 
 from __future__ import annotations
 
+import atexit
 import contextlib
 import dis
 import functools
@@ -86,6 +87,7 @@ class Pool(multiprocessing.pool.Pool):
         self._executor = Executor(
             processes, None, initializer, initargs, max_tasks_per_child=maxtasksperchild, **options
         )
+        self._executor._outlast_threads()
         #: Libraries read a pool's size under either name.
         self._processes = self.size = self._executor.size
         self._pool = [_Process()] * self.size
@@ -315,6 +317,8 @@ def _terminate_all() -> None:
             pool.terminate()
 
 
-# These handlers run in reverse order, so this one comes before that of the executors.
-threading._register_atexit(_terminate_all)  # type: ignore[attr-defined]
+# As for the standard pool, threads and the program's own exit handlers come first. The finalizers
+# that end `acme serve` must come later, and the first one registers the exit handler of all.
+weakref.finalize(_pools, int).detach()
+atexit.register(_terminate_all)
 os.register_at_fork(after_in_child=_pools.clear)

@@ -1,6 +1,7 @@
 """Simulates processes, their lines and a map around ``Dispatch``, with delays and crashes."""
 
 import collections
+import functools
 import math
 import random
 import unittest
@@ -35,6 +36,8 @@ class Process:
         self.line, self.lease = line, None
         self.mail, self.up = collections.deque(), collections.deque()
         self.calls, self.left, self.count = [], None, 0
+        #: The syncs that Node has yet to answer.
+        self.echoes = 0
 
 
 class World:
@@ -54,6 +57,9 @@ class World:
         for at, process in enumerate(self.processes):
             for _ in range(self.random.randrange(6)):
                 self.work(at, self.processes[at])
+            if process.echoes and self.random.random() < 0.05:
+                process.echoes -= 1
+                process.up.append(functools.partial(self.dispatch.on_synced, process.line))
             self.most_calls = max(self.most_calls, process.count)
         for events in (*(one.up for one in self.lines), self.outcomes):
             while events and self.random.random() < 0.8:
@@ -72,7 +78,7 @@ class World:
         process = self.lines[command.line]
         process.mail.append(command)
         if isinstance(command, Recall):
-            process.up.append(lambda: self.dispatch.on_synced(process.line))
+            process.echoes += 1
 
     def work(self, at, process):
         dispatch, line = self.dispatch, process.line
@@ -147,6 +153,8 @@ class World:
                 self.turn()
                 if cancels and (call := self.random.choice(calls)).state == "waiting":
                     call.state = "cancelled"
+                elif cancels and self.random.random() < 0.3:
+                    self.dispatch.recall()
         self.dispatch.is_closing = True
         while self.dispatch.has_leases or not all(one.outcomes for one in calls):
             self.turn()
@@ -156,7 +164,7 @@ class World:
 
 class Simulated(unittest.TestCase):
     def test_each_call_runs_once_and_only_its_own_crash_fails_it(self):
-        for seed in range(60):
+        for seed in range(150):
             world = World(seed, 1 + seed % 3, is_solo=seed % 5 == 0)
             for call in world.run([None] * 9 + ["always"], cancels=True):
                 if call.state == "cancelled":

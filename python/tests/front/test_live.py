@@ -304,6 +304,26 @@ class Slow(InFolder):
                 errors.append(type(pool.submit(warnings.warn, "late").exception()))
         self.assertEqual(errors, [UserWarning, type(None)])
 
+    def test_a_pool_serves_threads_and_exit_handlers_after_the_script(self):
+        with script("""
+            import atexit, threading, time
+            from acme_js import Pool
+            local = threading.local()
+            def begin(): local.mark = "x"
+            def work(x):
+                time.sleep(0.2)
+                print(local.mark * x)
+            def later():
+                threading.main_thread().join()
+                pool.apply(work, [1])
+                pool.map_async(work, [2, 3])
+            atexit.register(lambda: (pool.close(), pool.join()))
+            pool = Pool(1, begin, local=True)
+            pool.apply(abs, [1])
+            threading.Thread(target=later).start()
+        """) as run:
+            self.assertEqual(run.stdout.read(), "x\nxx\nxxx\n")
+
     def test_ctrl_c_reaches_the_calls_unless_they_ignore_it(self):
         for initializer, wanted in ("None", "KeyboardInterrupt()"), ("ignore", "None"):
             text = f"""

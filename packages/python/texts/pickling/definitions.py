@@ -7,6 +7,7 @@
 
 from __future__ import annotations
 
+import _thread
 import abc
 import builtins
 import contextlib
@@ -279,6 +280,9 @@ def reduce_machinery(value: Any) -> Any:
         return kind, (value.func,), {"dispatcher": value.dispatcher}
     if kind in (weakref.WeakKeyDictionary, weakref.WeakValueDictionary):
         return kind, (), None, None, iter(list(value.items()))
+    if kind is _thread._local and not vars(value):
+        # An initializer or the calls fill it in each process.
+        return kind, ()
     if kind is weakref.ref and value() is not None:
         return kind, (value(),)
     if is_own_sentinel(value):

@@ -148,7 +148,7 @@ class PoolCalls:
         self._confirm(seconds)
         if digests := self._calls.streams.draws.take():
             self._line.tell(marshal.dumps((messages.DREW, digests)))
-        self._line.tell(marshal.dumps((kind, seconds, data)))
+        self._line.tell(marshal.dumps((kind, seconds, data, number)))
 
     def _pickled(self, dump: Callable[[Any, str], Any], value: Any) -> Any:
         token = pickler.references.set(self._references)

@@ -16,9 +16,9 @@ To the program:
 
     OPENED, lease                      the process waits for chunks
     DREW, digests                      the next answer's call has advanced copies of generators
-    PLAIN, seconds, value              the answers to a call
-    RETURNED, seconds, pickle
-    RAISED, seconds, pickle
+    PLAIN, seconds, value, number      the answers to a call
+    RETURNED, seconds, pickle, number
+    RAISED, seconds, pickle, number
     RECALLED,                          the calls without an answer have not begun
     CLOSED, has_raised                 the same, except for a call whose exception ends the lease
 """

@@ -104,6 +104,8 @@ class _Process:
     tasks: float = 0
     #: Rises whenever its files must be compared again.
     round: int = 0
+    #: How many recalls Node has yet to confirm.
+    unsynced: int = 0
 
 
 @dataclasses.dataclass(eq=False)
@@ -209,8 +211,11 @@ class Dispatch:
 
     def on_synced(self, line: int) -> None:
         """The process has the recall, and no earlier answer is on its way."""
-        if (lease := self._lease_on(line)) and lease.is_recalling:
-            self._take_back(lease, 1)
+        if process := self._processes.get(line):
+            process.unsynced -= 1
+            # The process may have answered an earlier recall before Node has confirmed it.
+            if not process.unsynced and process.lease and process.lease.is_recalling:
+                self._take_back(process.lease, 1)
 
     def on_recalled(self, line: int, now: float) -> None:
         if lease := self._lease_on(line):
@@ -368,6 +373,7 @@ class Dispatch:
     def _recall(self, lease: _Lease) -> None:
         if len(lease.sent) > 1 and not lease.is_recalling and lease.line is not None:
             lease.is_recalling = True
+            self._processes[lease.line].unsynced += 1
             # The estimate was too low, and no answer may come to correct it.
             self._seconds.pop(lease.sent[0].function, None)
             self._out.append(Recall(lease.line, lease.id))

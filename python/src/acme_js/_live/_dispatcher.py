@@ -232,6 +232,7 @@ class Dispatcher:
                 if self._repeats and (repeat := self._repeats.pop(line, None)):
                     kind, fields[1] = -1, repeat
                 if call is not None:
+                    assert call.encoded[0] == fields[2], "an answer is that of another call"
                     self._answered.append((call, kind, fields[1]))
             elif kind == messages.OPENED:
                 dispatch.on_opened(line, fields[0], now)
