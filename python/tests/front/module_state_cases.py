@@ -82,6 +82,7 @@ CASES = {
     "append": (USUAL, FIT + "config.ITEMS.append(N)"),
     "replaced_dict": (USUAL, FIT + "config.PARAMS = {'lr': N}"),
     "alias": (USUAL, FIT + "def tune(p): p.update(lr=N)\ntune(config.PARAMS)"),
+    "namesake": (USUAL, FIT + "def fit(): config.PARAMS.update(lr=N)\nfit()"),
     "setattr": (USUAL, FIT + "for k, v in {'RATE': N}.items(): setattr(config, k, v)"),
     "patch": (USUAL, FIT + "old = model.helper\nmodel.helper = lambda x: old(x) + N"),
     "new_variable": (

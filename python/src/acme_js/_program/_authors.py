@@ -68,10 +68,13 @@ class Authors:
         wrappers = (one for one in reach.functions if one.__code__.co_flags & inspect.CO_NESTED)
         self._of_calls.update(one.__code__.co_name for one in wrappers)
         self._of_calls.add(self._root)
+        self._modules = {id(x): name for name, one in sources.items() for x in one.functions}
+        of_script = (one for one in reach.functions if reach.module_of(one) is None)
+        self._of_script = {name for x in of_script for name in (x.__name__, x.__code__.co_name)}
         #: The names that the calls' code uses. That code has run here if the user has tried it.
         self.calls = Uses()
         for function in self.functions:
-            if not function.names.isdisjoint(self._of_calls):
+            if self._is_of_calls(function):
                 self.calls.add(function.uses)
             if function.is_cached_property:
                 self.calls.assigned |= function.names
@@ -81,7 +84,6 @@ class Authors:
         # A program whose text is unknown may have done anything.
         start = [*(x.top for x in cells), Uses(named=_running_functions(), is_dynamic=not texts)]
         self._names = collections.Counter(x for one in self.functions for x in one.names)
-        self._modules = {id(x): name for name, one in sources.items() for x in one.functions}
         #: The modules that the program imports or is running.
         self._near = {name for one in cells for name in one.imported}
         on_stack = (str(one.f_globals.get("__name__")) for one in program_stack())
@@ -99,9 +101,14 @@ class Authors:
         #: Whether workers may import the modules in another directory or with other variables.
         self.has_changed_context = _changes_context(after)
 
+    def _is_of_calls(self, function: Function) -> bool:
+        """The script's ``fit`` does not belong to the calls just because they run ``model.fit``."""
+        names = function.names & self._of_calls
+        return bool(names if id(function) in self._modules else names & self._of_script)
+
     def _run_by_program(self, function: Function, program: Uses) -> Uses | None:
         """Returns a function's uses, or None if it belongs to the calls and not to the program."""
-        if function.names.isdisjoint(self._of_calls):
+        if not self._is_of_calls(function):
             return function.uses
         is_called = self._root not in function.names and function.names & program.called
         return function.uses if is_called else None
@@ -112,7 +119,7 @@ class Authors:
         if uses is None or not self._is_meant(function, program):
             return None
         self._near.add(self._modules.get(id(function), "").rpartition(".")[2])
-        return function.settings if function.names & self._of_calls else uses
+        return function.settings if self._is_of_calls(function) else uses
 
     def _is_meant(self, function: Function, program: Uses) -> bool:
         """Whether the program's use of a name refers to this function.
