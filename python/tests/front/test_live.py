@@ -324,6 +324,17 @@ class Slow(InFolder):
         """) as run:
             self.assertEqual(run.stdout.read(), "x\nxx\nxxx\n")
 
+    def test_a_module_keeps_what_its_import_has_read_from_the_environment(self):
+        Path("modes.py").write_text("import os\nM = os.getenv('M', 'a')\ndef mode(): return M")
+        with script("""
+            import os, acme_js, modes
+            with acme_js.Executor(1, local=True) as pool:
+                print(pool.submit(modes.mode).result())
+                os.environ["M"] = "b"
+                print(pool.submit(modes.mode).result())
+        """) as run:
+            self.assertEqual(run.stdout.read(), "a\na\n")
+
     def test_ctrl_c_reaches_the_calls_unless_they_ignore_it(self):
         for initializer, wanted in ("None", "KeyboardInterrupt()"), ("ignore", "None"):
             text = f"""

@@ -34,7 +34,7 @@ _START = (
     "from acme_js._program._fresh_import import answer; answer(*pickle.loads(request))"
 )
 
-#: Caches the snapshots and the places already requested, for the present versions of the modules.
+#: Caches the snapshots and the places already requested, for the present modules and environment.
 _known: dict[Any, tuple[Imported, set[Place]]] = {}
 
 
@@ -42,7 +42,7 @@ def freshly_imported(modules: UsersModules, imports: list[str], places: list[Pla
     """Returns snapshots of ``places`` after ``imports``, the modules that a worker imports."""
     # A reload gives a module a new spec, and may have read other data.
     versions = [(id(sys.modules[k].__spec__), _changed(x)) for k, x in modules.files.items()]
-    key = (*imports, *versions)
+    key = (*imports, *versions, os.getcwd(), *vars(os.environ)["_data"].items())
     imported, asked = _known.get(key, ({}, set()))
     if missing := [one for one in places if one not in asked]:
         imported = {**imported, **_ask(modules, imports, missing)}
