@@ -63,11 +63,12 @@ class _Digester(pickle.Pickler):
 
     def reducer_override(self, value: Any) -> Any:
         kind: Any = type(value)
-        if value is int or value is tuple:
+        if value is int or value is tuple or kind is slice:
             return NotImplemented
         if kind is contextvars.ContextVar:
             return tuple, ([value.get(None)],)
-        if not issubclass(kind, _BY_IDENTITY) and not is_shared(value):
+        is_builtin = kind is types.BuiltinFunctionType and type(value.__self__) is types.ModuleType
+        if not (is_builtin or issubclass(kind, _BY_IDENTITY) or is_shared(value)):
             try:
                 reduced = self._reducer(value)
                 if reduced is NotImplemented:

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import copy
+import functools
 import gc
 import itertools
 import operator
@@ -17,8 +18,25 @@ from typing import Any
 
 from _acme.kernel.settings import LIBRARIES
 
+#: A longer path takes the slower way.
+PATH_BYTES = 1024
+
 _VARIABLES = vars(os.environ)["_data"]
 _OF_DECIMAL = operator.attrgetter("prec", "rounding", "Emin", "Emax", "capitals", "clamp")
+
+
+@functools.cache
+def _directory_reader() -> Callable[[], object]:
+    """``os.getcwd`` releases the GIL, so the pool's threads would take over for each submission."""
+    try:
+        import ctypes
+    except ImportError:
+        return os.getcwd
+    getcwd = ctypes.PyDLL(None).getcwd
+    getcwd.restype = ctypes.c_char_p
+    size = ctypes.c_size_t(PATH_BYTES)
+    memory = ctypes.c_char * PATH_BYTES
+    return lambda: getcwd(memory(), size) or os.getcwd()
 
 
 def _of_decimal(decimal: Any) -> Any:
@@ -49,6 +67,7 @@ _GLANCES: dict[str, Callable[[Any], Any]] = {
     "matplotlib": lambda matplotlib: list(dict.values(matplotlib.rcParams)),
     "decimal": _of_decimal,
     "logging": _of_logging,
+    "sys": lambda _: (sys.getrecursionlimit(), getattr(sys, "get_int_max_str_digits", int)()),
     "locale": lambda locale: locale.setlocale(locale.LC_ALL),
 }
 
@@ -68,7 +87,8 @@ class Settings:
             return False
 
     def _read(self) -> list[Any]:
-        now = [os.getcwd(), len(sys.modules), sys.argv, sys.path, warnings.filters, _VARIABLES]
+        directory = _directory_reader()()
+        now = [directory, len(sys.modules), sys.argv, sys.path, warnings.filters, _VARIABLES]
         for glance, module in self._libraries:
             try:
                 now.append(glance(module))
