@@ -259,8 +259,10 @@ class Dispatch:
         self._lost = error
         self.on_stopped(self.maps_in_use(), error)
 
-    def waiting(self) -> list[Any]:
-        return list(self._waiting)
+    def waiting(self, is_whole: bool) -> list[Any]:
+        """Without ``is_whole``, it leaves out the calls for which a process is free."""
+        free = min(len(self._processes), self._usable_slots()) - len(self._busy)
+        return list(itertools.islice(self._waiting, 0 if is_whole else max(free, 0), None))
 
     def maps_in_use(self) -> set[int]:
         return {one.map for calls in (self._waiting, self._leases.values()) for one in calls}

@@ -61,6 +61,7 @@ class Dispatcher:
         self._open_count = 0
         #: The calls below this number are cancelled if they are taken back from a process.
         self._cancelled_below = 0
+        self._cancels_whole = False
         self._cancellers: list[threading.Event] = []
         #: Further such calls, each with what tells its canceller that the attempt has ended.
         self._unwanted: dict[Call, threading.Event] = {}
@@ -81,9 +82,12 @@ class Dispatcher:
     def add(self, calls: list[Call]) -> None:
         self.post(functools.partial(self._add, calls))
 
-    def cancel_waiting(self, count: int) -> bool:
-        """Cancels those of the first calls that have not begun. Returns whether others run."""
-        self._await(functools.partial(self._cancel_below, count))
+    def cancel_waiting(self, count: int, is_whole: bool) -> bool:
+        """Cancels those of the first calls that have not begun. Returns whether others run.
+
+        Without ``is_whole``, a call for which a process is free counts as begun, as in any pool.
+        """
+        self._await(functools.partial(self._cancel_below, count, is_whole))
         return self._open_count > 0
 
     def cancel(self, call: Call) -> None:
@@ -126,13 +130,13 @@ class Dispatcher:
         self._open_count += len(calls)
         self.dispatch.add(calls)
 
-    def _cancel_below(self, count: int, done: threading.Event) -> None:
+    def _cancel_below(self, count: int, is_whole: bool, done: threading.Event) -> None:
         self._cancellers.append(done)
-        self._cancelled_below = count
+        self._cancelled_below, self._cancels_whole = count, is_whole
         self._cancel_waiting()
 
     def _cancel_waiting(self) -> None:
-        for call in self.dispatch.waiting():
+        for call in self.dispatch.waiting(self._cancels_whole):
             if call.encoded[0] < self._cancelled_below:
                 _cancel(call)
         if not self.dispatch.recall():

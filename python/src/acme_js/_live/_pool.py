@@ -99,7 +99,7 @@ class LivePool:
                 calls.append(call := Call())
                 call.map, call.copy, call.function = map_id, copy, function.key
                 call.size, call.weight = one.size, 1 / chunksize
-                call.doubt, call.held = watch.doubt, held
+                call.doubt, call.held = watch.doubt if watch.has_skipped else None, held
                 call.encoded = number, tuple(keywords), one.sent, one.is_fresh
                 call.files = [*one.files, *copy.files] if one.files else copy.files
                 call.future = CallFuture(self, call)
@@ -197,11 +197,11 @@ class LivePool:
         return threading.current_thread() is self._dispatcher.thread
 
     def cancel_waiting(self) -> None:
-        self._dispatcher.cancel_waiting(self._count)
+        self._dispatcher.cancel_waiting(self._count, is_whole=False)
 
     def stop(self) -> None:
         """Cancels the calls that wait, and stops those that run. Further calls may follow."""
-        if self._dispatcher.cancel_waiting(self._count):
+        if self._dispatcher.cancel_waiting(self._count, is_whole=True):
             self._interrupt()
 
     def _interrupt(self) -> None:

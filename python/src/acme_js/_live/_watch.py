@@ -75,6 +75,8 @@ class Watch:
         self._is_old = False
         self._left_at = 0.0
         self.doubt: Doubt | None = None
+        #: Whether that doubt concerns the latest submission.
+        self.has_skipped = False
 
     def add_place(self, place: Place) -> None:
         """Notes that the program was examined at this place, which must be the present one."""
@@ -98,6 +100,7 @@ class Watch:
 
         Unless ``definition`` is None, only those count that a call of it may use.
         """
+        self.has_skipped = False
         if not self.large or not self._is_old:
             return True
         used = self.large.values() if definition is None else self._reached_from(definition)
@@ -107,6 +110,7 @@ class Watch:
             if is_steady and not has_paused:
                 self.doubt = self.doubt or Doubt()
                 self.doubt.variables.add(one)
+                self.has_skipped = True
             elif self.doubt is not None and one in self.doubt.variables:
                 self.settle()
             else:
