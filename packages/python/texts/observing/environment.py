@@ -48,6 +48,7 @@ _SHELL_READ = re.compile(r"\$\{?([A-Za-z_]\w*)")
 #: The contents of both ``os.environ`` and ``os.environb``.
 _data: dict[bytes, bytes] = vars(os.environ)["_data"]
 _putenv = os.putenv
+_set_in_place: set[bytes] = set()
 
 
 def unnoted(name: str) -> str:
@@ -55,17 +56,23 @@ def unnoted(name: str) -> str:
     return _data.get(name.encode(), b"").decode(errors="replace")
 
 
-def assign(variables: Iterable[tuple[bytes, bytes]]) -> None:
-    """Sets variables without passing the hooks, whose time would show in short calls."""
+def assign(variables: Iterable[tuple[bytes, bytes]], is_in_place: bool = False) -> None:
+    """Sets variables without passing the hooks, whose time would show in short calls.
+
+    ``is_in_place`` is only for calls that store nothing: the preloaded library learns from
+    ``setenv`` which call is running.
+    """
     for name, value in variables:
-        if _data.get(name) == value:
+        if _data.get(name) == value and (is_in_place or name not in _set_in_place):
             continue
-        entry = _entry_of(name) if len(value) <= ENTRY_BYTES else None
+        entry = _entry_of(name) if is_in_place and len(value) <= ENTRY_BYTES else None
         if entry is None:
             _putenv(name, value)
+            _set_in_place.discard(name)
         else:
             entry.value = b"%b=%b" % (name, value)
             _library().putenv(entry)
+            _set_in_place.add(name)
         _data[name] = value
 
 

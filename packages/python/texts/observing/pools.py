@@ -46,10 +46,10 @@ class Variables:
         self.applied = applied
         self._is_following = False
 
-    def publish(self, text: str) -> None:
+    def publish(self, text: str, is_in_place: bool = False) -> None:
         """Takes names and values in turn, with a NUL after each."""
         self.applied = os.fsencode(text)
-        assign(_parsed(self.applied))
+        assign(_parsed(self.applied), is_in_place)
         os.pwrite(self.descriptor, self.applied + END, 0)
 
     def refresh(self) -> None:

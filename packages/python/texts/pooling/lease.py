@@ -210,5 +210,6 @@ class PoolCalls:
         seed = self._rules["seed"]
         self._calls.variables.publish(
             f"ACME_TASK_ID\0{number}\0ACME_SEED\0{call_seed(seed, number, 32)}\0"
-            f"ACME_SEED31\0{call_seed(seed, number, 31)}\0{self._environment}"
+            f"ACME_SEED31\0{call_seed(seed, number, 31)}\0{self._environment}",
+            is_in_place=True,
         )
