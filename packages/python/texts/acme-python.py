@@ -11,7 +11,7 @@ ROLES = {
     "calls": ["serving.serve"],
     "check": ["checking.check"],
     "dask-graphs": ["helper", "materialize", "hollow", "importing.user_code"],
-    "outline": ["checking.outline"],
+    "outline": ["indexing.outline"],
     "scheduler-functions": ["functions"],
 }
 

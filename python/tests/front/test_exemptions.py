@@ -2,8 +2,8 @@
 
 import unittest
 
-from _acme.checking.outline import outline
 from _acme.exemptions import Exemptions, accesses, catches, code, objects, set_up, settings
+from _acme.indexing.outline import outline
 
 
 class Lists(unittest.TestCase):

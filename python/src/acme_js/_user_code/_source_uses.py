@@ -8,14 +8,13 @@ candidates, whose values ``_stored_state.py`` then compares.
 from __future__ import annotations
 
 import ast
-import contextlib
 import dataclasses
 import sys
-import warnings
 from collections.abc import Callable, Iterable, Iterator
 
 from _acme.exemptions import catches
 from _acme.exemptions.code import VOLATILE
+from _acme.indexing.syntax import parse as parse
 
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _BLOCKS = (ast.stmt, ast.ExceptHandler, ast.match_case)
@@ -108,14 +107,6 @@ class Source:
         for uses in (self.top, *functions) if self.aliases else ():
             for names in (uses.named, uses.called, uses.changed, uses.passed, uses.receivers):
                 names.update([self.aliases[one] for one in names & self.aliases.keys()])
-
-
-def parse(text: str | bytes) -> ast.Module:
-    """Returns an empty module for a text that is not valid, and so has not run."""
-    with contextlib.suppress(SyntaxError, ValueError), warnings.catch_warnings():
-        warnings.simplefilter("ignore")
-        return ast.parse(text)
-    return ast.Module([], [])
 
 
 def followed(

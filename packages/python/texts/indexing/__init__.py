@@ -1,0 +1,1 @@
+"""The index of what the user's modules and cells define and use, and the readers of it."""
