@@ -1,5 +1,6 @@
 // Harmless changes around the data, with real files: of their metadata, beside them in a folder, and in a run
 // that calls read. `runs/src/core/data-changes.test.ts` has the rules.
+import { hash } from "node:crypto";
 import fs from "node:fs";
 import { createRequire } from "node:module";
 import { dirname } from "node:path";
@@ -9,6 +10,8 @@ import { Project } from "./fixtures/project.js";
 
 const timeout = 120_000;
 const largeBytes = 20_000_000;
+/** Far too many to hash. Such files are sparse, and take no space. */
+const hugeBytes = 20_000_000_000;
 
 /** The verdicts of a plan, as in `outdated 0: a.bin changed`. */
 async function verdicts(project: Project, words: readonly string[]): Promise<string[]> {
@@ -24,7 +27,7 @@ function writeByte(path: string, at: number): void {
   fs.closeSync(descriptor);
 }
 
-it("compares large files by samples", { timeout }, async () => {
+it("compares files by samples if hashing would take too long", { timeout }, async () => {
   const project = new Project();
   const [a, b, c] = ["a", "b", "c"].map((name) => project.path(`${name}.bin`)) as [
     string,
@@ -33,7 +36,7 @@ it("compares large files by samples", { timeout }, async () => {
   ];
   for (const path of [a, b, c]) {
     fs.writeFileSync(path, "");
-    fs.truncateSync(path, largeBytes);
+    fs.truncateSync(path, hugeBytes);
     fs.utimesSync(path, 1000, 1000);
   }
   const command = "sh -c 'head -c1 $0.bin > $0.dat; chmod g+w $0.bin' {0}";
@@ -42,12 +45,41 @@ it("compares large files by samples", { timeout }, async () => {
   for (const path of [a, project.path("a.dat")]) fs.chmodSync(path, 0o600);
   fs.linkSync(a, project.path("link"));
   fs.utimesSync(b, 2000, 2000);
-  writeByte(c, largeBytes / 2);
+  writeByte(c, hugeBytes / 2);
   fs.utimesSync(c, 1000, 1000);
   expect(await verdicts(project, words)).toEqual([
     "outdated 2: c.bin changed",
     "doubtful 1: b.bin was touched, and may have changed",
   ]);
+});
+
+it("compares large inputs and outputs by all their bytes", { timeout }, async () => {
+  const project = new Project({ "a.bin": "", "b.bin": "", factor: "1" });
+  for (const name of ["a.bin", "b.bin"]) fs.truncateSync(project.path(name), largeBytes);
+  const command = "sh -c 'cp $0.bin $0.dat; cat factor' {0}";
+  const words = ["map", "--command", command, "-i", "a,b", "-o", "out", "--update"];
+  await project.succeeds(...words);
+  project.write({ factor: "2" });
+  await project.succeeds(...words);
+  const copy = `${project.cwd}-copy`;
+  fs.cpSync(project.cwd, copy, { recursive: true });
+  project.cwd = copy;
+  // No sample has this byte.
+  writeByte(project.path("b.bin"), 100_000);
+  expect(await verdicts(project, words)).toEqual(["outdated 1: b.bin changed"]);
+  project.write({ factor: "1" });
+  expect(await project.succeeds(...words)).toContain("1 kept (1 restored), 0 new, 1 outdated");
+});
+
+itInSoak("lets workers hash what long calls have read", { timeout }, async () => {
+  const project = new Project({ "a.bin": "" });
+  fs.truncateSync(project.path("a.bin"), largeBytes);
+  const command = "sh -c 'head -c1 $0.bin; sleep 5' {0}";
+  await project.succeeds("map", "--command", command, "-i", "a", "-o", "out");
+  const folder = project.path("out/.acme/.observed");
+  const lines = fs.readdirSync(folder).map((name) => fs.readFileSync(`${folder}/${name}`, "utf8"));
+  const sha256 = hash("sha256", fs.readFileSync(project.path("a.bin")));
+  expect(lines.join("")).toContain(sha256);
 });
 
 itInSoak("takes no notice of chmod around calls that are not observed", { timeout }, async () => {

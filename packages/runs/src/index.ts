@@ -42,7 +42,6 @@ export {
   hasSameSizeAndTime,
   isAbsent,
 } from "./core/file-versions.js";
-export { isGrownReason } from "./core/grown-lists.js";
 export {
   type CallList,
   type MatchedCalls,

@@ -155,8 +155,16 @@ export const rerunLimits = Object.freeze({
   filesPerTurn: 100,
   /** Observation lines that are read in one turn of the event loop. */
   linesPerTurn: 5_000,
-  /** An opened file, or a file in a watched folder, is hashed up to this size. Larger ones are sampled. */
+  /** An opened file, or a file in a watched folder, is hashed up to this size. Larger ones only if there is time. */
   hashedObservedBytes: 16 * MiB,
+  /** That time: a share of the calls that use such files, on their workers, and some more when a session ends. */
+  hashingShare: 0.05,
+  spareHashingMs: 1_000,
+  /** Results wait at most so long for hashes, since their job may be near its time limit. */
+  longestHashingMs: 60_000,
+  /** The speed of hashing until it has been measured, and the bytes that are read at once. */
+  hashedBytesPerMs: 1.5 * MiB,
+  hashChunkBytes: 2 * MiB,
   /** The blocks of a file's samples. Other values would make the samples of stored runs differ. */
   sampleCount: 17,
   sampleBytes: 16_384,

@@ -21,15 +21,17 @@ export {
   isUntouched,
 } from "./core/file-versions.js";
 export { escapeGlob, expandGlob } from "./core/globs.js";
-export type {
-  AttemptLine,
-  ObservationGap,
-  ObservedLine,
-  Output,
-  StaleOutput,
+export {
+  type AttemptLine,
+  type ObservationGap,
+  type ObservedLine,
+  type Output,
+  type StaleOutput,
+  wholeRun,
 } from "./core/observed-lines.js";
 export { parseRead } from "./core/run-reads.js";
 export { ResultValueError } from "./errors.js";
+export { HashBudget, hashWhole, sampledBytes } from "./files/file-hashes.js";
 export { folderNames, stampFrom, stampOf, statOf } from "./files/file-stamp.js";
 export type { ArrayHolder } from "./files/held-parts.js";
 export { appendObserved } from "./files/observed-writer.js";

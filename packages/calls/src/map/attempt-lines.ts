@@ -97,6 +97,10 @@ export class AttemptLines {
     const hasProgram = session.rules.command !== undefined || !!activity?.executed.size;
     const { entriesPerCall } = session.rules;
     const kept = process?.takePersistent(session);
+    if (state === "succeeded" && (used.length > 0 || kept?.persistent?.length)) {
+      const entries = [...used, ...(kept?.persistent ?? [])];
+      session.largeFiles.addCall(entries, this.#call.paths, Date.now() - attempt.startMs);
+    }
     this.addLine(state, {
       ranPrograms: (hasProgram && ownEntries.some(([kind]) => kind === "path")) || undefined,
       used: lists === undefined ? used.slice(0, entriesPerCall) : lists.used,

@@ -16,6 +16,7 @@ import {
   type ObservedLine,
   type StaleOutput,
   stampOf,
+  wholeRun,
 } from "@acme/runs/write";
 import { perSlot } from "@acme/runtime/task";
 import { getOrInsert, orElse } from "@acme/runtime/values";
@@ -35,6 +36,7 @@ import { findProgram, isChosenByPath, softwareVersion } from "../observe/softwar
 import { UserFiles } from "../observe/user-files.js";
 import { isUsersVariable, variablesNamedIn } from "../observe/variables.js";
 import type { CallRecords } from "../task-context.js";
+import { LargeFiles } from "./large-files.js";
 
 /** The settings for observing the calls of a plan. */
 export interface WatchRules {
@@ -96,6 +98,7 @@ export class SessionWatch {
   readonly rules: WatchRules;
   readonly staleOutputs: ReadonlyMap<string, StaleOutput>;
   readonly overwriteLogs: OverwriteLogs;
+  readonly largeFiles = new LargeFiles();
   readonly #folders = new SeenFolders();
   readonly #userFiles = new Map<string, UserFiles>();
   /** The ids of the lists that are stored, by their hash. */
@@ -305,6 +308,12 @@ export class SessionWatch {
 
   /** Resolves when all collected lines are on disk. @throws errors of the file system */
   async flush(): Promise<void> {
+    if (this.largeFiles.areWaiting) {
+      const { revision, cwd } = this.rules;
+      const hashes = await this.largeFiles.hashWaiting();
+      if (hashes.length > 0)
+        this.record({ state: "failed", i: wholeRun, revision, cwd, t: Date.now(), hashes });
+    }
     if (this.#synced !== undefined) await this.#synced;
     await this.write();
   }

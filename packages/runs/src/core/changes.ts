@@ -27,6 +27,8 @@ export interface Change {
   readonly reason: string;
   /** Set if something was deleted. The result is merely doubtful if all files that the call read are gone. */
   readonly isLoss?: boolean;
+  /** The table or list, if it has only gained items; see grown-lists.ts. */
+  readonly grownList?: string;
 }
 
 /** What the rules need to know about a call. */

@@ -145,6 +145,19 @@ export class FileTable {
     return this.#versions.get(path)?.some((one) => hasHash(one) && one.bytes === bytes) === true;
   }
 
+  /** Whether a version that was hashed whole has the same samples, so that only the whole file can tell them apart. */
+  hasLookalike(path: string, { bytes, samples }: FileStamp): boolean {
+    const isAlike = (one: FileStamp) =>
+      one.sha256 && one.bytes === bytes && one.samples === samples;
+    return samples !== undefined && this.#versions.get(path)?.some(isAlike) === true;
+  }
+
+  /** Records a hash that is stored elsewhere, unless it is known. */
+  adopt(path: string, stamp: FileStamp): void {
+    if (stamp.sha256 && !this.withHash(path, { ...stamp, sha256: undefined }).sha256)
+      this.learn(path, stamp);
+  }
+
   /** Records the hash of a version. */
   learn(path: string, stamp: FileStamp): void {
     const oldVersions = this.#versions.get(path) ?? [];

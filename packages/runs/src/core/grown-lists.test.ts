@@ -1,4 +1,4 @@
-// What a longer list or glob means for the results of an array. Its indices are named after the files they read.
+// What a longer table, list or glob means for results. Calls are named after the files they read.
 import { expect, test } from "vitest";
 import { type FileGroup, folderListing } from "./dependency.js";
 import { runWithoutNames } from "./fixtures/simulated-run.js";
@@ -10,13 +10,8 @@ function arrayAfter(entries: (input: string) => string, edits: string, groups: F
   run.groupsOf = () => groups;
   run.run((input) => ({ used: run.seen(entries(input)) }));
   run.edit(edits);
-  run.array = {
-    hasNewIndices: true,
-    indicesUntil: () => 2,
-    linesBeforeGrowth: (path, { sha256 = "", bytes }) =>
-      run.today.file(path).sha256?.startsWith(sha256) ? bytes : undefined,
-    comesAfter: (name, other) => name > other,
-  };
+  run.inputs = ["b", "d", "e"];
+  run.array = { indicesUntil: () => 2, comesAfter: (name, other) => name > other };
   return run;
 }
 
@@ -59,7 +54,7 @@ test.each([
 test("without new indices, only a list with one item for each is a doubt", () => {
   const verdictsAfter = (edits: string) => {
     const run = arrayAfter(() => "file list, file table", edits);
-    run.array = run.array && { ...run.array, hasNewIndices: false };
+    run.inputs = ["b", "d"];
     return run.verdicts();
   };
   expect(verdictsAfter("list=bde")).toEqual(["doubtful 0,1: list has only grown"]);
@@ -68,7 +63,7 @@ test("without new indices, only a list with one item for each is a doubt", () =>
 
 test("after an accepted file, the next is a doubt only if it comes after that one too", () => {
   const run = arrayAfter((input) => `file raw/${input}.fq`, "raw/f.fq", [glob]);
-  expect(run.accept({ update: true, accepts: "doubts" })).toEqual([]);
+  expect(run.accept({ update: true, accepts: "doubts" })).toEqual(["e"]);
   expect(run.verdicts()).toEqual([]);
   run.edit("raw/g.fq");
   expect(run.verdicts()).toEqual([grown.replace("e.fq", "g.fq")]);
@@ -81,4 +76,31 @@ test("further calls get a revision of their own, in which their start can record
   run.groupsOf = () => [glob];
   run.run((input) => ({ state: input === "b" ? "succeeded" : "failed" }));
   expect(run.plan()).toMatchObject({ pending: [1], isRevised: true });
+});
+
+test.each([
+  ["has gained a call", ["b", "d", "e"], "table=123", "doubtful 0,1: table has only grown"],
+  ["has the same calls", ["b", "d"], "table=123", "outdated 0,1: table changed"],
+  ["has an edited row", ["b", "d", "e"], "table=223", "outdated 0,1: table changed"],
+  ["reads it in one call", ["b", "d", "e"], "b.txt=12", "outdated 0: b.txt changed"],
+  ["globs", ["b", "d", "e"], "raw/z.fq", "outdated 0,1: raw/z.fq is new"],
+])("a function that %s", (_, inputs, edits, verdict) => {
+  const run = runWithoutNames(["b", "d"], "table=12, b.txt, d.txt, raw/b.fq");
+  run.run((input) => ({ used: run.seen(`file table, file ${input}.txt, glob raw/*.fq`) }));
+  run.inputs = inputs;
+  run.edit(edits);
+  expect(run.verdicts()).toEqual([verdict]);
+});
+
+test("a failed call is a gain only if it came after the results", () => {
+  const verdictsAfter = (first: string[]) => {
+    const run = runWithoutNames(first, "table=12");
+    const call = (input: string) =>
+      ({ used: run.seen("file table"), state: input === "e" ? "failed" : "succeeded" }) as const;
+    run.run(call).inputs = ["b", "d", "e"];
+    run.run(call).edit("table=123");
+    return run.verdicts();
+  };
+  expect(verdictsAfter(["b", "d"])).toEqual(["doubtful 0,1: table has only grown"]);
+  expect(verdictsAfter(["b", "d", "e"])).toEqual(["outdated 0,1: table changed"]);
 });

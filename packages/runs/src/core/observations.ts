@@ -62,6 +62,8 @@ export class Observations {
   /** Files that some attempt has read. */
   readonly opened = new Set<string>();
   readonly versions = new Set<string>();
+  /** The versions of large files that workers have hashed. */
+  readonly hashes: (readonly [path: string, hashed: FileStamp])[] = [];
   readonly #sharedLists = new Map<string, readonly Dependency[]>();
   readonly #persistentByProcess = new Map<string, Dependency[]>();
   readonly #damagedWrites = new Set<string>();
@@ -71,7 +73,8 @@ export class Observations {
 
   add(line: ObservedLine): void {
     if ("cwd" in line) {
-      this.#addAttempt(line);
+      if (line.hashes === undefined) this.#addAttempt(line);
+      for (const one of line.hashes ?? none) this.hashes.push(one);
       return;
     }
     const starts = getOrInsert(this.#startCounts, line.i, () => new Map<number, number>());

@@ -58,6 +58,8 @@ export interface AttemptLine extends CallRef {
   /** Versions that only the report shows, as in `Python 3.12.1`. */
   readonly versions?: readonly string[];
   readonly outputs?: readonly Output[];
+  /** Versions of large files that calls have used, with their hashes. These lines are of `wholeRun`. */
+  readonly hashes?: readonly (readonly [path: string, hashed: FileStamp])[];
   /** Set if it has tested paths and run a program, whose questions about sizes look like such tests. */
   readonly ranPrograms?: true;
   readonly gaps?: readonly ObservationGap[];

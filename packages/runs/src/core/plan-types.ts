@@ -28,12 +28,8 @@ export interface ResultInfo {
 
 /** What is known of an array and its script. */
 export interface ArrayFacts {
-  /** Whether some index has never had a result. */
-  readonly hasNewIndices: boolean;
   /** The number of indices whose results are from this revision or an earlier one. */
   indicesUntil(revision: number): number;
-  /** The number of lines of an earlier version of a file, if today's is that one followed by whole lines. */
-  linesBeforeGrowth(path: string, before: FileStamp): number | undefined;
   /** Whether the script would list a name after another one. */
   comesAfter(name: string, other: string): boolean;
 }
@@ -76,6 +72,8 @@ export interface Evidence {
   readonly cwd: string;
   /** The file of a batch script. Calls run a copy, which counts as code without its directives. */
   readonly batchScript?: string | undefined;
+  /** The number of lines of an earlier version of a text file, if today's is that one followed by whole lines. */
+  linesBeforeGrowth(path: string, before: FileStamp): number | undefined;
   /** Set for an array script. */
   readonly array?: ArrayFacts | undefined;
   /** The files that the code's hash covers, and the other files that the code names. */
@@ -167,6 +165,8 @@ export interface Plan {
   readonly blockingCode: CallsByReason;
   /** The doubtful results that the plan would keep, which also stop the command. */
   readonly doubtful: CallsByReason;
+  /** The tables and lists that have only grown, and so cause some of these doubts. */
+  readonly grownLists: ReadonlySet<string>;
   /** The outdated outputs on which calls have failed, and which still exist. They also stop the command. */
   readonly stuck: readonly StaleOutput[];
   /** The kept calls that were not fully observed, and had too many files around them for a snapshot. */

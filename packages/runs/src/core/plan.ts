@@ -90,6 +90,7 @@ class Planner {
   readonly #restored = new Map<number, ResultInfo>();
   readonly #unchecked: number[] = [];
   readonly #stuck = new Set<StaleOutput>();
+  readonly #grownLists = new Set<string>();
   readonly #gaps = new Set<string>();
   readonly #keptRevisions = new Set<number>();
   /** All file groups, and whether a pending call uses each. */
@@ -120,10 +121,21 @@ class Planner {
       this.#positions.has(id) ? groupsAt(this.#positions.get(id) as number) : [];
     const missingOf = (id: number) => desired.missingProducts.get(this.#positions.get(id) ?? -1);
     const reason = code.change ?? "made by an earlier version of the code";
+    const gains = new Map<number, boolean>();
     this.#verdicts = new Verdicts(evidence, {
       ...{ outputs: this.#outputs, updates: update, groupsOf, missingOf, shown },
       code: { ...code, reason },
+      hasGainedCalls: (since) => getOrInsert(gains, since, () => this.#hasGainedCalls(since)),
     });
+  }
+
+  /** Whether the map has a call to compute that it lacked in a revision. It may have failed since, for lack of its row. */
+  #hasGainedCalls(since: number): boolean {
+    const { results, evidence } = this.#current;
+    const wasTried = (id: number) =>
+      evidence.observations.attempts.get(id)?.some(({ revision }) => revision <= since);
+    if (this.#desired.calls.returned.size > 0) return true;
+    return [...this.#positions.keys()].some((id) => !results.has(id) && !wasTried(id));
   }
 
   /** Whether a call of the last plan has neither a result nor a record of a failure. */
@@ -165,6 +177,7 @@ class Planner {
       unchecked: this.#unchecked,
       stuck: [...this.#stuck],
       gaps: this.#gaps,
+      grownLists: this.#grownLists,
       staleOutputs,
       acceptances: [
         ...this.#accepted.toRecords({}),
@@ -326,7 +339,10 @@ class Planner {
     // Whoever accepts the changes should have been told of more than the first.
     for (const { of, reason } of outdated)
       addOnce(of === "data" ? blocking : blockingCode, reason, id);
-    if (outdated.length === 0) for (const { reason } of counting) addOnce(doubtful, reason, id);
+    for (const { reason, grownList } of outdated.length === 0 ? counting : []) {
+      addOnce(doubtful, reason, id);
+      if (grownList !== undefined) this.#grownLists.add(grownList);
+    }
   }
 
   #accept(id: number, finding: Finding): void {

@@ -62,6 +62,7 @@ interface MapFacts {
   groupsOf(id: number): readonly FileGroup[];
   /** A path or pattern of a call's `makes` that nothing matches today. */
   missingOf(id: number): string | undefined;
+  readonly hasGainedCalls: (sinceRevision: number) => boolean;
   /** Describes how today's code differs. */
   readonly code: {
     readonly version: string;
@@ -91,7 +92,7 @@ export class Verdicts {
   readonly #surroundings;
   readonly #runFacts;
   readonly #comparer: Comparer;
-  readonly #grownLists: GrownLists | undefined;
+  readonly #grownLists: GrownLists;
   readonly #lists = new Map<string, readonly Dependency[]>();
   readonly #outputsRead = new Map<readonly Dependency[], readonly Dependency[]>();
 
@@ -109,8 +110,7 @@ export class Verdicts {
     this.#runFacts = { outputs, opened, shown, shadowed, isAcmes, pointers, today, cwd };
     const accepted = acceptances.filter(({ untilUpdate }) => !(untilUpdate && updates));
     this.#comparer = new Comparer(this.#surroundings, accepted);
-    this.#grownLists =
-      evidence.array && new GrownLists(evidence.array, observations, this.#runFacts);
+    this.#grownLists = new GrownLists(evidence, this.#runFacts, map.hasGainedCalls);
   }
 
   /** Returns the changes that concern a result: for each list of its dependencies, the first of each verdict. */
@@ -456,7 +456,7 @@ export class Verdicts {
       for (const one of all) {
         const usual = rule(one);
         const change =
-          usual && (this.#grownLists?.doubtFor(one, inquiry, recorder.revision) ?? usual);
+          usual && (this.#grownLists.doubtFor(one, inquiry, recorder.revision) ?? usual);
         const kind = `${change?.verdict} ${change?.isLoss === true}`;
         if (change && !seen.has(kind)) findings.push({ ...change, of, differences: all });
         // Stop at an outdating change that is not a deletion, since nothing is more severe.

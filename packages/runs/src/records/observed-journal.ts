@@ -89,6 +89,7 @@ function relocateLine(
     uses: (line.uses ?? []).map(([path, ...rest]) => [move(path), ...rest]),
     outputs: (line.outputs ?? []).map(([path, ...rest]) => [move(path), ...rest]),
     stale: (line.stale ?? []).map(move),
+    ...(line.hashes && { hashes: line.hashes.map(([path, hashed]) => [move(path), hashed]) }),
   };
 }
 

@@ -1,5 +1,5 @@
 // Determines the current versions of the files that a run depends on. A file with an unchanged stamp is
-// unchanged. Otherwise its hash decides, or that of samples if it is large. Both are computed only when needed.
+// unchanged. Otherwise its hash decides, or that of samples if hashing it took too long. Both are computed only when needed.
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -12,7 +12,7 @@ import {
   isUntouched,
   withHashesOf,
 } from "../core/file-versions.js";
-import { hashSamples, sampledBytes } from "../files/file-samples.js";
+import { HashBudget, hashSamples, hashWhole, sampledBytes } from "../files/file-hashes.js";
 import { stampOf } from "../files/file-stamp.js";
 import { rerunLimits } from "../limits.js";
 
@@ -21,14 +21,14 @@ export type HashFiles = (paths: readonly string[]) => Promise<readonly (FileStam
 
 /**
  * The files as they are now. Add paths with `lookAtNamed` and `lookAt`, and call `hashDoubtful` before planning.
- * `hashRest` and `hashOnWorkers` then hash the other files, for later comparisons. New hashes are also added to the
+ * `hashRest`, `hashOnWorkers` and `hashInSpareTime` then hash the other files, for later comparisons. New hashes are also added to the
  * run's `FileTable`.
  */
 export class FileSurvey {
   /** The current version of each file. Undefined for a deleted file. */
   readonly present = new Map<string, FileVersion | undefined>();
   readonly #table: FileTable;
-  /** Files that the user has named or declared. Other files are only sampled if they are large. */
+  /** Files that the user has named or declared. They are hashed whole at any size. */
   readonly #namedPaths = new Set<string>();
   #hashBytesLeft: number = rerunLimits.hashedHereBytes;
   #sampledFilesLeft: number = rerunLimits.sampledFiles;
@@ -64,6 +64,14 @@ export class FileSurvey {
     const isAmbiguous = (path: string) =>
       this.#table.mayHaveContentOf(path, this.present.get(path) as FileStamp);
     const largePaths = await this.#hashSmall(this.#unhashedPaths().filter(isAmbiguous), () => true);
+    for (const [path, version] of this.#sampledFiles()) {
+      if (this.#namedPaths.has(path) || !this.#table.hasLookalike(path, version)) continue;
+      if (version.bytes > this.#hashBytesLeft) largePaths.push(path);
+      else {
+        this.#hashBytesLeft -= version.bytes;
+        this.#recordHashes(path, (await hashWhole(path, version)) ?? version);
+      }
+    }
     if (hashOnWorkers !== undefined) await this.#hashLarge(largePaths, hashOnWorkers);
   }
 
@@ -76,6 +84,14 @@ export class FileSurvey {
   hashRest(isDependency: (path: string) => boolean): Promise<string[]> {
     const maySample = () => this.#sampledFilesLeft-- > 0;
     return this.#hashSmall(this.#unhashedPaths().filter(isDependency), maySample);
+  }
+
+  /** Hashes sampled files whole, as many as the time allows that a session may spend on it. */
+  async hashInSpareTime(isDependency: (path: string) => boolean): Promise<void> {
+    const budget = new HashBudget();
+    budget.add(rerunLimits.spareHashingMs);
+    const files = this.#sampledFiles().filter(([path]) => isDependency(path));
+    for (const [path, hashed] of await budget.hash(files)) this.#recordHashes(path, hashed);
   }
 
   /**
@@ -91,6 +107,13 @@ export class FileSurvey {
 
   hashOnWorkers(paths: readonly string[], hashOnWorkers: HashFiles): Promise<void> {
     return this.#hashLarge(paths, hashOnWorkers);
+  }
+
+  /** The files that have only samples. */
+  #sampledFiles(): (readonly [path: string, version: FileStamp])[] {
+    return [...this.present].flatMap(([path, version]) =>
+      version?.samples && !version.sha256 ? [[path, version] as const] : [],
+    );
   }
 
   #unhashedPaths(): string[] {

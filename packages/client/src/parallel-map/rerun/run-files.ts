@@ -37,11 +37,11 @@ import { commandSpec } from "../../command/command.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { programState } from "../options/program-state.js";
 import { acmeFileTest } from "./acme-files.js";
-import { arrayFacts } from "./array-facts.js";
 import { displayPath, type NeededFiles } from "./call-files.js";
 import { type CodeFiles, hashedFiles } from "./code-files.js";
 import { copiedGenerator } from "./copied-generators.js";
 import { linesAfterCalls } from "./ended-calls.js";
+import { arrayFacts, growthCheck } from "./list-facts.js";
 import { ModuleEdits } from "./module-edits.js";
 import { NamedFiles } from "./named-files.js";
 import { listNearby, nearbyRoots } from "./nearby-files.js";
@@ -88,6 +88,7 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   );
   const killed = killedCalls(request);
   for (const line of killed) observations.add(line);
+  for (const [path, hashed] of observations.hashes) record.table.adopt(path, hashed);
   const survey = new FileSurvey(record.table);
   const named = new NamedFiles(map, { survey, observations, code });
   const needed = await named.inspectCallFiles(storedRun, calls);
@@ -197,7 +198,8 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
       !earlierGaps.has(revision) && endedMs >= observedSinceMs,
     today,
     batchScript: commandSpec(map.fn)?.script?.path,
-    array: arrayFacts(request, today),
+    array: arrayFacts(request),
+    linesBeforeGrowth: growthCheck(today),
     areEditsHarmless: new ModuleEdits({ map, paths, record, code, observations, today })
       .areHarmless,
     isProgramAsPlanned: (name, revision) =>

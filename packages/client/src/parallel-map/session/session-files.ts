@@ -382,6 +382,7 @@ export class SessionFiles {
     const { opened, outputs } = observations;
     await survey.hashRest((path) => opened.has(path));
     await survey.hashRest((path) => outputs.has(path) || !this.record.table.latest(path));
+    await survey.hashInSpareTime((path) => opened.has(path) || outputs.has(path));
     const startMs = this.record.watched?.lookedMs ?? Infinity;
     for (const entry of observations.entries())
       if (isFileDependency(entry)) survey.hashEarlier(entry[1], entry[2], startMs);

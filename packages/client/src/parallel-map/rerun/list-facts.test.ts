@@ -1,7 +1,7 @@
 // Whether a list has only gained lines, and whether a new file comes last for a script.
 import { hash } from "node:crypto";
 import { expect, test } from "vitest";
-import { linesOfPrefix, nameOrder } from "./array-facts.js";
+import { linesOfPrefix, nameOrder } from "./list-facts.js";
 
 test.each([
   ["a\nb\n", "a\nb\nc\n", 2],

@@ -1,12 +1,12 @@
-// An array script often uses its index to pick a line of a list, or a file of a glob. If items were only added at
-// the end, earlier indices still mean the same, and their results can be kept. `arrayFacts` gathers what a plan
-// needs to check this.
+// A call often picks its row of a table, and an array script its file of a glob. If items were only added at the end,
+// the earlier results can probably be kept. `growthCheck` and `arrayFacts` gather what a plan needs to check this.
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import {
   type ArrayFacts,
   type CallList,
   computedUnder,
+  type Evidence,
   type FileStamp,
   type ResultInfo,
   rerunLimits,
@@ -19,20 +19,36 @@ import type { MapDefinition } from "../options/compute-options.js";
 import { withoutComments } from "./script-languages.js";
 
 const newline = 0x0a;
+const carriageReturn = 0x0d;
 
 /**
- * Returns the number of lines of an earlier version, if `content` is that one followed by whole lines. A longer
- * last line would be another item.
+ * Returns the number of lines of an earlier version, if `content` is a text, and is that one followed by whole lines.
+ * A longer last line would be another item.
  */
 export function linesOfPrefix(
   content: Uint8Array,
   { bytes, sha256 }: FileStamp,
 ): number | undefined {
-  if (bytes <= 0 || bytes >= content.length) return undefined;
+  if (bytes <= 0 || bytes >= content.length || content.includes(0)) return undefined;
   const earlier = content.subarray(0, bytes);
-  const isAtLineEnd = content[bytes - 1] === newline || content[bytes] === newline;
+  const next = content[bytes] === carriageReturn ? content[bytes + 1] : content[bytes];
+  const isAtLineEnd = content[bytes - 1] === newline || next === newline;
   if (!isAtLineEnd || hash("sha256", earlier) !== sha256) return undefined;
   return earlier.subarray(0, -1).reduce((count, byte) => count + Number(byte === newline), 1);
+}
+
+export function growthCheck(today: Today): Evidence["linesBeforeGrowth"] {
+  const lines = new Map<string, { readonly count: number | undefined }>();
+  const countLines = (path: string, before: FileStamp) => {
+    const { bytes } = today.file(path);
+    if (bytes <= before.bytes || bytes > rerunLimits.hashedFileBytes) return undefined;
+    return orElse(() => linesOfPrefix(readFileSync(path), before), undefined);
+  };
+  return (path, stamp) => {
+    const before = today.withHash(path, stamp);
+    const find = () => ({ count: countLines(path, before) });
+    return getOrInsert(lines, `${before.sha256} ${path}`, find).count;
+  };
 }
 
 const sortsByNumber = /\bls(?:\s+-\w+)*\s+-\w*v|(?:\||\()\s*sort(?:\s+-\S+)*\s+-\w*[Vn]/;
@@ -59,33 +75,18 @@ interface ArrayRun {
 }
 
 /** Returns undefined unless the map runs an array script. */
-export function arrayFacts(
-  { map, calls, results }: ArrayRun,
-  today: Today,
-): ArrayFacts | undefined {
+export function arrayFacts({ map, calls, results }: ArrayRun): ArrayFacts | undefined {
   const script = commandSpec(map.fn)?.script;
   if (script?.variables.always.SLURM_ARRAY_JOB_ID === undefined) return undefined;
   const all = Array.from({ length: map.inputs.count }, (_, at) => results.get(taskIdAt(calls, at)));
   const counts = new Map<number, number>();
-  const lines = new Map<string, { readonly count: number | undefined }>();
-  const countLines = (path: string, before: FileStamp) => {
-    const { bytes } = today.file(path);
-    if (bytes <= before.bytes || bytes > rerunLimits.hashedFileBytes) return undefined;
-    return orElse(() => linesOfPrefix(readFileSync(path), before), undefined);
-  };
   return {
-    hasNewIndices: all.includes(undefined),
     indicesUntil: (revision) =>
       getOrInsert(
         counts,
         revision,
         () => all.filter((one) => one && computedUnder(one) <= revision).length,
       ),
-    linesBeforeGrowth(path, stamp) {
-      const before = today.withHash(path, stamp);
-      const find = () => ({ count: countLines(path, before) });
-      return getOrInsert(lines, `${before.sha256} ${path}`, find).count;
-    },
     comesAfter: nameOrder(withoutComments(script.bytes, "shell")),
   };
 }
