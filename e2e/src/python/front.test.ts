@@ -97,8 +97,10 @@ it("keeps results through edits that cannot matter", { timeout: 300_000 }, (cont
   expectFrontTests(pythonFor(context), ...edits),
 );
 
+const stored = ["test_module_state", "test_import_files"];
+
 it("sends what a program has stored in its modules", { timeout: 900_000 }, (context) =>
-  expectFrontTests(pythonFor(context), isSoak ? "test_module_state" : "test_module_state.Quick"),
+  expectFrontTests(pythonFor(context), ...stored.map((one) => (isSoak ? one : `${one}.Quick`))),
 );
 
 const reuse = onlyInCi(

@@ -115,6 +115,12 @@ class Lists(unittest.TestCase):
         }
         self.check(code.WITHOUT_STATE, kinds)
         self.check(code.VOLATILE, {"clocks": "now time | timestep", "process": "uuid4 | uuid5"})
+        without_reading = {
+            "paths": "Path resolve | read_text exists",
+            "values": "dict get | get_config loads",
+            "outputs": "mkdir FileHandler | fileConfig",
+        }
+        self.check(code.WITHOUT_READING, without_reading)
 
     def test_attributes_are_whole_names(self) -> None:
         self.assertIn("_cache", objects.CACHES["pandas.PandasObject"])

@@ -33,3 +33,19 @@ VOLATILE = {
     "clocks": one_of("time time_ns perf_counter monotonic now utcnow today strftime"),
     "process": one_of("uuid1 uuid4 getpid gethostname mkdtemp TemporaryDirectory"),
 }
+
+#: An import that calls only these has read no file, even if it names one that has changed.
+WITHOUT_READING = {
+    "paths": one_of(
+        "Path PurePath join joinpath dirname basename abspath realpath normpath expanduser resolve",
+        "absolute with_name with_suffix home cwd getcwd fspath",
+    ),
+    "values": one_of(
+        "str int float bool dict list tuple set frozenset range len sorted zip enumerate min max",
+        "format split strip lower upper get getenv items keys values append update setdefault",
+        "SimpleNamespace dataclass namedtuple TypeVar compile",
+    ),
+    "outputs": one_of(
+        "print mkdir makedirs write write_text getLogger basicConfig FileHandler addHandler"
+    ),
+}

@@ -8,7 +8,6 @@ names in the source code; start at its ``may_be_stored`` and ``is_left_to_worker
 from __future__ import annotations
 
 import ast
-import builtins
 import collections
 import datetime
 import dis
@@ -25,6 +24,7 @@ from _acme.joblib_call import JoblibCall
 from _acme.pickling import definitions
 from _acme.randomness import generators
 from acme_js._program._history import program_stack
+from acme_js._program._import_files import ChangedFile, outdated_variables
 from acme_js._program._library_reach import absolute_imports
 from acme_js._program._setters import rules
 from acme_js._program._snapshots import Place
@@ -32,7 +32,15 @@ from acme_js._script import program_texts
 from acme_js._user_code._module_files import ModuleFile, process_start
 from acme_js._user_code._modules import UsersModules
 from acme_js._user_code._reach import Reach, Variable, imported_by
-from acme_js._user_code._source_uses import Function, Source, Statement, Uses, followed, parse
+from acme_js._user_code._source_uses import (
+    COMMON_NAMES,
+    Function,
+    Source,
+    Statement,
+    Uses,
+    followed,
+    parse,
+)
 
 #: How many parsed cells are cached.
 CELLS_MAX = 10_000
@@ -41,7 +49,6 @@ CALL_DEPTH_MAX = 4
 #: If more functions have one name, that name alone does not tell which one is called.
 NAMESAKES_MAX = 2
 
-_COMMON = {*dir(dict), *dir(list), *dir(set), *dir(str), *dir(builtins)}
 #: Functions, and IPython's magics, that change the working directory or the environment.
 _CONTEXT_SETTERS = {"chdir", "putenv", "load_dotenv", "setup_root", "cd", "env", "set_env"}
 
@@ -79,6 +86,8 @@ class Authors:
             if function.is_cached_property:
                 self.calls.assigned |= function.names
         repeated = _with_their_imports(imports, sources)
+        #: The variables that an import may have taken from files which have changed since.
+        self.outdated = outdated_variables(modules, repeated | {x for x, _ in reach.variables})
         #: The names used by the imports that workers repeat.
         self.imports = followed([sources[name].top for name in repeated], self.functions)
         # A program whose text is unknown may have done anything.
@@ -128,8 +137,8 @@ class Authors:
         class.
         """
         module = self._modules.get(id(function))
-        is_rare = all(self._names[x] <= NAMESAKES_MAX and x not in _COMMON for x in function.names)
-        if is_rare or module is None:
+        is_rare = all(self._names[x] <= NAMESAKES_MAX for x in function.names)
+        if module is None or (is_rare and COMMON_NAMES.isdisjoint(function.names)):
             return True
         if function.owner is None:
             name = module.rpartition(".")[2]
@@ -152,9 +161,13 @@ class Authors:
         for function in self.functions:
             for name in function.uses.named:
                 named[name].update(function.names)
-            for name in function.uses.called - _COMMON:
+            for name in function.uses.called - COMMON_NAMES:
                 called[name].update(function.names)
         return named, called
+
+    def changed_files(self, place: Place) -> set[ChangedFile]:
+        """The files from which a worker's import may give a place another value."""
+        return self.outdated.get(place.steps[0][1]) or self.outdated.get("*", set())
 
     def is_named_by_program(self, place: Place) -> bool:
         program = self.program
@@ -180,11 +193,12 @@ class Authors:
         program, name = self.program, place.name
         if name in (program.keys if place.is_item else program.assigned):
             return False
+        is_outdated = bool(self.changed_files(place))
         if generators.kind_of(value):
-            return True
+            return not is_outdated
         if is_whole and name in self._volatile and name not in program.changed:
             return not program.is_dynamic or _is_time_of_process(value)
-        if place.is_item or issubclass(type(value), definitions.DEFINITIONS):
+        if is_outdated or place.is_item or issubclass(type(value), definitions.DEFINITIONS):
             return False
         if name in self.calls.assigned:
             return not (name in program.changed or (program.is_dynamic and is_constant(value)))

@@ -20,6 +20,7 @@ from typing import Any
 
 from _acme.importing.modules import StoredModules
 from _acme.importing.places import Places
+from acme_js._program._import_files import ChangedFile
 from acme_js._program._snapshots import Place, Snapshot, Snapshots
 from acme_js._user_code._modules import UsersModules
 
@@ -38,11 +39,16 @@ _START = (
 _known: dict[Any, tuple[Imported, set[Place]]] = {}
 
 
-def freshly_imported(modules: UsersModules, imports: list[str], places: list[Place]) -> Imported:
-    """Returns snapshots of ``places`` after ``imports``, the modules that a worker imports."""
+def freshly_imported(
+    modules: UsersModules, imports: list[str], places: list[Place], files: frozenset[ChangedFile]
+) -> Imported:
+    """Returns snapshots of ``places`` after ``imports``, the modules that a worker imports.
+
+    ``files`` are those that the imports may read, and that have changed.
+    """
     # A reload gives a module a new spec, and may have read other data.
     versions = [(id(sys.modules[k].__spec__), _changed(x)) for k, x in modules.files.items()]
-    key = (*imports, *versions, os.getcwd(), *vars(os.environ)["_data"].items())
+    key = (*imports, *versions, files, os.getcwd(), *vars(os.environ)["_data"].items())
     imported, asked = _known.get(key, ({}, set()))
     if missing := [one for one in places if one not in asked]:
         imported = {**imported, **_ask(modules, imports, missing)}

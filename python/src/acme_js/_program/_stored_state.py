@@ -10,6 +10,8 @@ with their ``module_state.py``.
 from __future__ import annotations
 
 import ast
+import io
+import os
 import sys
 import types
 from collections.abc import Callable, Iterator
@@ -52,6 +54,7 @@ class StoredState:
         self.parts: dict[str, str] = {}
         roots = [*found.definitions.values(), *found.imported.values()]
         self.reach = Reach(self._modules, roots if self._modules.files else ())
+        self._variables: dict[Place, Any] = {}
         self._edited = list(filter(self._is_edited, self.reach.functions))
         if not self.reach.variables:
             return
@@ -107,6 +110,25 @@ class StoredState:
                 "MODULE_OUTDATED",
             )
 
+    def refuse_mixed_settings(self) -> None:
+        """Raises if calls would get some values from a changed file, and others from before."""
+        if not self._variables:
+            return
+        files = {one for x in self.changes for one in self._authors.changed_files(x.place)}
+        for place, value in self._places() if files else ():
+            causes = files & self._authors.changed_files(place)
+            if not causes or is_constant(value) or issubclass(type(value), io.IOBase):
+                continue
+            is_set = not self._initialized.isdisjoint(key for _, key in place.steps)
+            is_whole = self._snapshots.members(place, value) is None
+            if is_whole and not is_set and not self._is_sendable(value):
+                raise AcmeError(
+                    f"{os.path.relpath(min(causes).path)} has changed since the import made "
+                    f"{place} from it, and that value cannot be sent to the workers: call "
+                    "importlib.reload on the modules that use the file, or restart Python",
+                    "MODULE_OUTDATED",
+                )
+
     def _is_edited(self, function: types.FunctionType) -> bool:
         name, code = self.reach.module_of(function), function.__code__
         if name is None or code.co_filename != sys.modules[name].__file__:
@@ -126,7 +148,8 @@ class StoredState:
         current = (one for one in self._edited if id(one) not in self._found.definitions)
         edited.update(filter(None, map(self.reach.module_of, current)))
         for place, value in self._variables.items():
-            if self._is_as_written(place, value, place.module in edited):
+            is_edited = place.module in edited or bool(self._authors.changed_files(place))
+            if self._is_as_written(place, value, is_edited):
                 continue
             file = self._file(place.module)
             statements = file.statements_of(place.name)
@@ -138,11 +161,12 @@ class StoredState:
                 known[place] = None
             elif is_sole and origin_of(self._modules, place.module, place.name):
                 known[place] = None
-            elif place.module in edited or self._may_be_stored(place, value):
+            elif is_edited or self._may_be_stored(place, value):
                 doubtful.append(place)
             elif self._authors.has_changed_context and _may_read_context(file, place.name):
                 doubtful.append(place)
-        imported = freshly_imported(self._modules, self._imports, doubtful) if doubtful else {}
+        files = frozenset().union(*self._authors.outdated.values())
+        imported = freshly_imported(self._modules, self._imports, doubtful, files)
         for place in doubtful:
             # If the import has failed, sending a value is safe, but stopping the map is not.
             value = self._variables[place]

@@ -84,6 +84,7 @@ class Surroundings:
     def refuse_differences(self) -> None:
         """Raises if calls might give other values than a loop."""
         self.state.refuse_edited_code()
+        self.state.refuse_mixed_settings()
         if self.refusals:
             raise TypeError("; ".join(self.refusals))
 

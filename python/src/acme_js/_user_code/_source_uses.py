@@ -8,13 +8,18 @@ candidates, whose values ``_stored_state.py`` then compares.
 from __future__ import annotations
 
 import ast
+import builtins
 import dataclasses
+import functools
 import sys
 from collections.abc import Callable, Iterable, Iterator
 
 from _acme.exemptions import catches
-from _acme.exemptions.code import VOLATILE
+from _acme.exemptions.code import VOLATILE, WITHOUT_READING
 from _acme.indexing.syntax import parse as parse
+
+#: Names that seldom stand for a function of the user's, even if there is one.
+COMMON_NAMES = {*dir(dict), *dir(list), *dir(set), *dir(str), *dir(builtins)}
 
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _BLOCKS = (ast.stmt, ast.ExceptHandler, ast.match_case)
@@ -26,6 +31,7 @@ _READERS |= {"sum", "min", "max", "sorted", "list", "dict", "zip", "enumerate", 
 _READERS |= {"reload", "getattr", "hasattr", "isinstance"}
 #: Calls that assign the attribute that a text names, including those of ``mock`` and pytest.
 _SETTERS = {"setattr", "__setattr__", "delattr", "patch", "object"}
+_reads_nothing = functools.cache(functools.partial(catches, WITHOUT_READING))
 _SCOPES = {"vars", "globals", "__dict__"}
 
 
@@ -44,13 +50,15 @@ class Uses:
     receivers: set[str] = dataclasses.field(default_factory=set)
     #: The literal keys that it sets in dicts.
     keys: set[str] = dataclasses.field(default_factory=set)
+    #: Its literal strings, and those of ``called`` that may read a file.
+    texts: set[str] = dataclasses.field(default_factory=set)
+    loaders: set[str] = dataclasses.field(default_factory=set)
     #: Whether it assigns names that it computes, as with ``setattr``.
     is_dynamic: bool = False
 
     def add(self, other: Uses) -> None:
-        for kind in ("named", "called", "assigned", "changed", "passed", "receivers", "keys"):
-            getattr(self, kind).update(getattr(other, kind))
-        self.is_dynamic |= other.is_dynamic
+        for kind, names in vars(other).items():
+            vars(self)[kind] |= names
 
     def may_change(self, name: str) -> bool:
         return any(name in x for x in (self.assigned, self.changed, self.passed, self.receivers))
@@ -76,6 +84,8 @@ class Statement:
     binds: list[str]
     uses: Uses
     node: ast.AST
+    #: Whether it is below ``if __name__ == "__main__"``.
+    is_of_script: bool = False
 
 
 class Source:
@@ -163,6 +173,8 @@ def _statements(body: Iterable[ast.AST], prefix: str) -> Iterator[Statement]:
             for inner in _statements(blocks, prefix):
                 # What a branch assigns depends on its condition.
                 inner.uses.named |= head.named
+                if isinstance(node, ast.If) and not node.orelse:
+                    inner.is_of_script |= ast.unparse(node.test) == "__name__ == '__main__'"
                 yield inner
         else:
             yield Statement(_bound([node], prefix), _uses_of([node]), node)
@@ -237,6 +249,8 @@ def _uses_of(
                 uses.named.add(node.id)
             elif node.id in declared:
                 uses.assigned.add(node.id)
+        elif isinstance(node, ast.Constant) and isinstance(node.value, str):
+            uses.texts.add(node.value)
         elif isinstance(node, (ast.Attribute, ast.Subscript)):
             _note_access(node, uses, hidden)
         elif isinstance(node, ast.Call):
@@ -266,6 +280,9 @@ def _note_call(node: ast.Call, uses: Uses, local: set[str]) -> None:
     name, *owners = _chain(node.func, local) or [""]
     uses.called.add(name)
     texts = [x.value for x in node.args if isinstance(x, ast.Constant) and isinstance(x.value, str)]
+    is_writing = name == "open" and not {"w", "a", "wb", "ab"}.isdisjoint(texts)
+    if not is_writing and not _reads_nothing(name):
+        uses.loaders.add(name)
     if name in _MUTATORS:
         uses.changed.update(owners)
         uses.keys.update(one.arg for one in node.keywords if one.arg)
