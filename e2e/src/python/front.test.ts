@@ -93,8 +93,10 @@ it("keeps workers warm, and sends calls in batches", { timeout: 300_000 }, (cont
 
 const edits = onlyInCi("test_module_edits.ModuleEdits", "test_a_function_as_an_argument");
 
+const equalCode = [isSoak ? "test_equal_code" : "test_equal_code.Reloads"];
+
 it("keeps results through edits that cannot matter", { timeout: 300_000 }, (context) =>
-  expectFrontTests(pythonFor(context), ...edits),
+  expectFrontTests(pythonFor(context), ...edits, ...equalCode),
 );
 
 const stored = ["test_module_state", "test_import_files"];

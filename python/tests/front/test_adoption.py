@@ -25,7 +25,7 @@ def as_in_0_6():
         write(pickled, *args)
         del pickled.request["pickled"]["settings"], pickled.request["pickled"]["seeds"]
 
-    token = _setters.rules.set(Rules06())
+    token = _setters.rules.set(Rules06(with_filters=True))
     with mock.patch.object(PickledMap, "write", without_settings):
         yield
     _setters.rules.reset(token)

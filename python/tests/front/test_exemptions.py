@@ -49,6 +49,8 @@ class Lists(unittest.TestCase):
             "hydra": "hydra.run | hydra.runs",
         }
         self.check(settings.WITHOUT_EFFECT, of_none)
+        of_ipython = "IPython.core.completer.ProvisionalCompleterWarning | builtins.FutureWarning"
+        self.check(settings.NEVER_WARNED, {"IPython": of_ipython})
         self.assertEqual({"hydra", "matplotlib"} & {*settings.MAY_BE_UNREADABLE}, {"hydra"})
 
     def test_statements_that_are_sent_otherwise(self) -> None:

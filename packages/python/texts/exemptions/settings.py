@@ -54,6 +54,12 @@ WITHOUT_EFFECT = {
 #: A map does not stop if the settings of these cannot be read, since all are in that list.
 MAY_BE_UNREADABLE = ("cvxpy", "hydra", "sys", "logging")
 
+#: It does not count that these warnings are turned into errors, since no call can cause one.
+NEVER_WARNED = {
+    # IPython adds this filter to each kernel, for code that uses its completion of input.
+    "IPython": one_of("IPython.core.completer.ProvisionalCompleterWarning"),
+}
+
 
 def role_of(library: str, setting: str) -> str:
     name = f"{library}.{setting}"

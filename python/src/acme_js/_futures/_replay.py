@@ -232,9 +232,10 @@ def _labelled_variables(batch: Batch) -> dict[str, list[Any]]:
 
 def _has_modules(stored: Stored, batch: Batch) -> bool:
     """Whether the run's calls had the values that the program has now stored in its modules."""
-    state = batch.pickled.surroundings.state
+    pickled, state = batch.pickled, batch.pickled.surroundings.state
     if "replay" in stored:
-        return bool(stored["replay"]["modules"] == state.parts)
+        then = pickled.former_surroundings(stored).state if state.has_equal_reloads else state
+        return stored["replay"]["modules"] in (state.parts, then.parts)
     modules = {*stored.get("modules", ()), *batch.pickled.found.users_modules.files}
     prefixes = tuple(f"{one}." for one in modules)
     places = {name for name in stored["parts"] if name.startswith(prefixes)}
@@ -243,7 +244,7 @@ def _has_modules(stored: Stored, batch: Batch) -> bool:
         is_stored = all(stored["parts"].get(k, "?").endswith(one) for k, one in parts.items())
         return is_stored and places <= parts.keys()
 
-    return suits(state.parts) or suits(batch.pickled.former_surroundings.state.parts)
+    return suits(state.parts) or suits(pickled.former_surroundings(stored).state.parts)
 
 
 def _likeness(stored: Stored, batch: Batch, setting: list[str]) -> int:

@@ -15,9 +15,9 @@ from _acme.exemptions.settings import OF_FIGURES, OF_TEXTS, PRINTING_LIBRARIES
 from _acme.kernel import call_settings
 from _acme.randomness import global_generators
 from acme_js._fingerprints._map_fingerprints import MapDefinition, fingerprint_map
-from acme_js._migrations._rules_0_6 import Rules06
+from acme_js._migrations._rules_0_6 import Rules06, RulesOfIdentity
 from acme_js._program import _setters
-from acme_js._program._surroundings import Surroundings
+from acme_js._program._surroundings import WARNINGS, Surroundings
 from acme_js._run import Run
 
 #: How many calls are searched for a result that shows what the function returns.
@@ -40,15 +40,22 @@ def waived(stored: dict[str, Any], now: Surroundings) -> list[str] | None:
     return now.unsent if is_earlier(stored) else stored.get("waived")
 
 
-def former_surroundings(definition: MapDefinition) -> Surroundings:
-    """What those releases would find of the program's state. Fingerprints the map again."""
-    token = _setters.rules.set(Rules06())
+def may_differ(stored: dict[str, Any], now: Surroundings) -> bool:
+    """Whether the release that stored this function may have found other surroundings."""
+    return is_earlier(stored) or now.state.has_equal_reloads or WARNINGS in stored["parts"]
+
+
+def former_surroundings(definition: MapDefinition, stored: dict[str, Any]) -> Surroundings:
+    """What that release would find of the program's state. Fingerprints the map again."""
+    kind = Rules06 if is_earlier(stored) else RulesOfIdentity
+    token = _setters.rules.set(kind(with_filters=WARNINGS in stored["parts"]))
     try:
         found = fingerprint_map(definition).found
         former = Surroundings(found, definition.function, definition.initializer[0])
     finally:
         _setters.rules.reset(token)
-    former.parts = {k: one for k, one in former.parts.items() if not k.endswith(" of matplotlib")}
+    if is_earlier(stored):
+        former.parts = {k: x for k, x in former.parts.items() if not k.endswith(" of matplotlib")}
     return former
 
 

@@ -1,4 +1,4 @@
-"""How releases up to 0.6.0 told set-up and state from other statements and values."""
+"""How earlier releases told set-up and state from other statements and values."""
 
 from __future__ import annotations
 
@@ -36,7 +36,22 @@ _NO_SETTING = re.compile(r"(?i)cache|memo|lock|count|log|warn|seen|stack|pool")
 _CONSTANTS = ("pathlib", "datetime", "decimal", "fractions", "logging", "_thread")
 
 
-class Rules06(Rules):
+class RulesOfIdentity(Rules):
+    """What a reload had made again was a change, and IPython's own filter of warnings counted.
+
+    The latter applies only ``with_filters``, which is for a run whose code has such a part.
+    """
+
+    knows_equal_values = False
+
+    def __init__(self, with_filters: bool) -> None:
+        self._with_filters = with_filters
+
+    def counts_as_error(self, category: str) -> bool:
+        return self._with_filters or super().counts_as_error(category)
+
+
+class Rules06(RulesOfIdentity):
     def role_of(self, dotted_name: str) -> str | None:
         library = dotted_name.partition(".")[0]
         is_standard = library in sys.stdlib_module_names and library not in _OF_STANDARD_LIBRARY

@@ -121,9 +121,11 @@ class PickledMap:
         pickled: dict[str, Any] = self.request["pickled"]
         return pickled
 
-    @functools.cached_property
-    def former_surroundings(self) -> Surroundings:
-        return _adoption.former_surroundings(self._map.definition)
+    def former_surroundings(self, stored: dict[str, Any]) -> Surroundings:
+        """Those that the release of a stored function would find."""
+        if stored["parts"] == self._parts() or not _adoption.may_differ(stored, self.surroundings):
+            return self.surroundings
+        return _adoption.former_surroundings(self._map.definition, stored)
 
     def separated(self) -> Separated:
         return separated(self._map)
@@ -186,12 +188,11 @@ class PickledMap:
         """Completes ``former``, the fingerprints of an earlier release, by the surroundings."""
         if stored is None:
             return
-        now = then = self.surroundings
-        if is_earlier := _adoption.is_earlier(stored):
-            if stored["parts"] != self._parts():
-                then = self.former_surroundings
-            if not former:
-                former = {"references": self.references, "parts": self._own_parts()}
+        now, then = self.surroundings, self.former_surroundings(stored)
+        is_earlier = _adoption.is_earlier(stored)
+        if not former and (is_earlier or then.added_to({}) != now.added_to({})):
+            former = {"references": self.references, "parts": self._own_parts()}
+        if is_earlier:
             names = {*self.found.names(), *now.state.reach.names}
             name = self._map.definition.name
             former["settings"] = _adoption.adopted_settings(now, names, folder, name)

@@ -26,7 +26,7 @@ from _acme.exemptions.set_up import (
     STYLE_SETTERS,
     WITHOUT_EFFECT,
 )
-from _acme.exemptions.settings import OF_ALL, OF_FIGURES, OF_TEXTS
+from _acme.exemptions.settings import NEVER_WARNED, OF_ALL, OF_FIGURES, OF_TEXTS
 from _acme.pickling import definitions
 from acme_js._program._history import OWN_PACKAGES
 from acme_js._user_code._source_uses import parse
@@ -57,6 +57,13 @@ _MUTATORS |= {"discard"}
 
 class Rules:
     """Applies the lists of exemptions. A migration replaces it by those of an earlier release."""
+
+    #: Whether a value that a reload has made again is no change.
+    knows_equal_values = True
+
+    def counts_as_error(self, category: str) -> bool:
+        """Whether it counts as code that warnings of this category are turned into errors."""
+        return not catches(NEVER_WARNED, category)
 
     def role_of(self, dotted_name: str) -> str | None:
         """For which results a setting counts, or None if workers do not repeat it."""

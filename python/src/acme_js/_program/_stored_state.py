@@ -26,6 +26,8 @@ from acme_js._fingerprints._fingerprint import Fingerprints
 from acme_js._fingerprints._walk import has_identity
 from acme_js._program._authors import Authors, assigned_by, is_constant
 from acme_js._program._fresh_import import Imported, freshly_imported
+from acme_js._program._reloads import Reloads
+from acme_js._program._setters import rules
 from acme_js._program._snapshots import UNSENDABLE, Place, Snapshot, Snapshots
 from acme_js._user_code._module_files import ModuleFile
 from acme_js._user_code._reach import Reach, origin_of
@@ -52,6 +54,8 @@ class StoredState:
         self._links: dict[int, list[Change]] = {}
         #: The fingerprints of the changes.
         self.parts: dict[str, str] = {}
+        #: Whether a value from before a reload is left to the workers' import.
+        self.has_equal_reloads = False
         roots = [*found.definitions.values(), *found.imported.values()]
         self.reach = Reach(self._modules, roots if self._modules.files else ())
         self._variables: dict[Place, Any] = {}
@@ -143,6 +147,7 @@ class StoredState:
         """What an import makes of each variable that may hold something else now."""
         known: Imported = {}
         doubtful = []
+        reloads = Reloads(self._found, self.reach, self._authors.calls, self._snapshots)
         edited = {name for name, _ in self.reach.variables}
         edited = {name for name in edited if self._file(name).was_edited(sys.modules[name])}
         current = (one for one in self._edited if id(one) not in self._found.definitions)
@@ -159,8 +164,11 @@ class StoredState:
                 known[place] = self._snapshots.of(place, file.constants[place.name])
             elif _is_of_main(value) or (is_new and self._is_assigned_later(place.name)):
                 known[place] = None
-            elif is_sole and origin_of(self._modules, place.module, place.name):
-                known[place] = None
+            elif is_sole and (origin := origin_of(self._modules, place.module, place.name)):
+                if rules.get().knows_equal_values and reloads.is_equal(place, value, origin):
+                    self.has_equal_reloads = True
+                else:
+                    known[place] = None
             elif is_edited or self._may_be_stored(place, value):
                 doubtful.append(place)
             elif self._authors.has_changed_context and _may_read_context(file, place.name):

@@ -20,11 +20,14 @@ from acme_js._fingerprints._map_fingerprints import Settings
 from acme_js._program import _indirect
 from acme_js._program._library_reach import LibraryReach
 from acme_js._program._set_up import SetUp
+from acme_js._program._setters import rules
 from acme_js._program._stored_state import StoredState
 from acme_js._program._upgrades import upgrades
 
 #: How many statements a refusal names.
 STATEMENTS_SHOWN = 5
+
+WARNINGS = "the warnings that are errors"
 
 _INITIALIZER = "in a function, and pass that function as initializer="
 
@@ -43,9 +46,9 @@ class Surroundings:
         if self.subclasses:
             self.parts["a subclass"] = found.of("a subclass", self.subclasses).digest
         self.warning_filters = warned.filters()
-        if errors := warned.deciding_errors(self.warning_filters):
-            raised = sorted({repr(one) for one in errors if one[0] == "error"})
-            self.parts["the warnings that are errors"] = found.of("", raised).digest
+        errors = (one for one in self.warning_filters if one[0] == "error")
+        if raised := sorted({repr(one) for one in errors if rules.get().counts_as_error(one[2])}):
+            self.parts[WARNINGS] = found.of("", raised).digest
         self.reach = reach = LibraryReach(found)
         self.settings = self._read_settings(reach, initializer)
         for key, value in self.settings.get("matplotlib", {}).items():
