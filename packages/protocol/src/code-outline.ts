@@ -1,6 +1,6 @@
 // An edit of the user's code should outdate stored results only if it can change them. To decide that, each Python
 // or JavaScript module is reduced to an "outline": its top-level parts without comments and layout, and what each
-// refers to. This file has the types. `outline.py` and `outlineModule` make outlines, and `hasSameMeaning` compares
+// refers to. This file has the types. `outline.py` and `outlineModule` make outlines, and `changedCode` compares
 // them.
 
 /** What code can read of a function or module without running it: its type hints, docstrings or source text. */

@@ -2,6 +2,17 @@
 
 export { checkOptions } from "./check-options.js";
 export type { CodeAspect, CodePart, CodeUse, ModuleName } from "./code-outline.js";
+export type {
+  ConfigKey,
+  ConfigNode,
+  ConfigTree,
+  Flow,
+  FunctionFlows,
+  ModuleConfig,
+  ModuleFlows,
+  PickledConfigs,
+  ProgramConfigs,
+} from "./config-flows.js";
 export {
   AcmeError,
   ArgumentError,

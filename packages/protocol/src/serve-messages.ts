@@ -4,6 +4,7 @@
 //
 // The "kernel" is the user's Python process. A "growing map" is one to which calls are submitted while it runs.
 
+import type { PickledConfigs } from "./config-flows.js";
 import type { LineRequest } from "./line-frames.js";
 
 /** A function that Python has pickled, together with the arguments of its calls. */
@@ -66,6 +67,8 @@ export interface PickledFunction {
   readonly settings?: Readonly<Record<string, string>> | undefined;
   /** For a run that an earlier release began with this code, the set-up that stops only new runs. */
   readonly waived?: readonly string[] | undefined;
+  /** Absent if every config counts whole, as in a growing map. */
+  readonly configs?: PickledConfigs | undefined;
   /** For a growing map, what the kernel needs to find its calls again. `_replay.py` describes it. */
   readonly replay?: unknown;
   /** The global generators that the kernel has seeded, as `global_streams.py` reads them. */
@@ -104,6 +107,8 @@ export interface PickledMap {
     readonly python: string;
     readonly cwd: string;
     readonly modules: readonly (readonly [path: string, isNeighbour: boolean])[];
+    /** The config files that they only parse. */
+    readonly parsed: readonly string[];
   };
   readonly pickled: PickledFunction;
   readonly count: number;

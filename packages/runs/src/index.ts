@@ -17,7 +17,7 @@ export { EarlyCopy } from "./container/early-copy.js";
 export { EarlyFields } from "./container/field-collector.js";
 export { refersToFiles } from "./container/held-results.js";
 export { readFields } from "./container/object-files.js";
-export { hasSameMeaning, type ModuleOutline } from "./core/code-meaning.js";
+export { changedCode, type ModuleOutline } from "./core/code-meaning.js";
 export {
   type Acceptance,
   contextNames,
@@ -32,7 +32,18 @@ export {
   type RevisionRecord,
   type Today,
   type ValueDependency,
+  variablesName,
 } from "./core/dependency.js";
+export {
+  type Basis,
+  type CallArguments,
+  concerns,
+  type Edits,
+  type EntryEdit,
+  isSameCode,
+  withStates,
+} from "./core/edits.js";
+export { changedEntries, wholeUse } from "./core/entry-changes.js";
 export {
   absentFile,
   type FileStamp,
@@ -42,6 +53,7 @@ export {
   hasSameSizeAndTime,
   isAbsent,
 } from "./core/file-versions.js";
+export { configOwners, type FlowFacts, findLookups, type Lookup } from "./core/lookups.js";
 export {
   type CallList,
   type MatchedCalls,

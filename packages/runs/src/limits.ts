@@ -170,6 +170,13 @@ export const rerunLimits = Object.freeze({
   sampleBytes: 16_384,
   /** The files of which a session takes first samples, since each costs `sampleCount` seeks. */
   sampledFiles: 20_000,
+  /** A larger config file is not stored with the run, and counts whole. */
+  parsedFileBytes: 2 * MiB,
+  /** Lookups in a row, after which an entry of a config counts whole. */
+  lookupSteps: 12,
+  /** Calls of the user's functions that are followed, in all and inside each other. Beyond, configs count whole. */
+  followedCalls: 100_000,
+  followedCallDepth: 200,
   /** Hexadecimal digits of the hash of what a call has read of another run. */
   resultHashChars: 24,
   /** Maximum entries in one watched folder, and files in all of them. Folders beyond these limits are not watched. */

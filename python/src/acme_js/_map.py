@@ -308,6 +308,8 @@ class ParallelMap:
             pickled = PickledMap.of(self.func, self._name, calls, initializer_of(given))
             if self._splits_generators:
                 pickled.split_generators(earlier)
+            if given.get("write_worker_results", True) and not is_here:
+                pickled.add_configs()
             # A folder that does not exist yet holds no run of an earlier release.
             if folder and os.path.exists(os.path.abspath(os.path.expanduser(folder))):
                 pickled.continue_from(connection.ask({"op": "stored", **place}, Display()), folder)

@@ -42,6 +42,7 @@ interface InterpreterReport extends Interpreter {
   /** False if there is certainly no module of that name. */
   readonly exists: boolean;
   readonly modules?: readonly (readonly [path: string, isNeighbour: boolean])[];
+  readonly parsed?: readonly string[];
 }
 
 interface InterpreterSearch {
@@ -157,10 +158,10 @@ async function checkInterpreter(
 
 function recordModules(
   { target }: PythonFunctionInfo,
-  report: Pick<InterpreterReport, "modules">,
+  report: Pick<InterpreterReport, "modules" | "parsed">,
 ): void {
   const modules = report.modules?.map(([path, isNeighbour]) => ({ path, isNeighbour }));
-  if (modules !== undefined) modulesByTarget.set(target, modules);
+  if (modules !== undefined) modulesByTarget.set(target, { modules, parsed: report.parsed });
 }
 
 /** check.py prints one or two lines of JSON, perhaps among the output of a wrapper script. */

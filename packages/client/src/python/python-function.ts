@@ -55,8 +55,14 @@ export interface UserModule {
   readonly isNeighbour: boolean;
 }
 
-/** The user modules that each function imports. Refreshed each session, if an interpreter is available. */
-export const modulesByTarget = new WeakMap<PythonTarget, readonly UserModule[]>();
+/**
+ * The user modules that each function imports, and the config files that they only parse. Refreshed each session, if
+ * an interpreter is available.
+ */
+export const modulesByTarget = new WeakMap<
+  PythonTarget,
+  { readonly modules: readonly UserModule[]; readonly parsed?: readonly string[] | undefined }
+>();
 
 /**
  * Creates a Python function from source text.

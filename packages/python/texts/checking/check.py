@@ -51,7 +51,8 @@ def examine(request: "dict[str, Any]", name: str, search: Any) -> "dict[str, obj
     # A third-party finder may raise. The calls still record what they import.
     with contextlib.suppress(Exception):
         search.follow(name)
-    return {"problem": problem, "exists": spec is not None, "modules": search.modules()}
+    found = {"modules": search.modules(), "parsed": search.parsed()}
+    return {"problem": problem, "exists": spec is not None, **found}
 
 
 def serve(wire: Any) -> None:

@@ -26,6 +26,8 @@ from collections.abc import Iterator
 from importlib.machinery import ModuleSpec, PathFinder
 from typing import Any
 
+from _acme.indexing.parsed_files import files_parsed_by
+
 IMPORT_FUNCTIONS = ("import_module", "__import__")
 LIST_METHODS = ("insert", "append", "extend")
 #: The syntax and attributes allowed in a path expression. None has side effects.
@@ -107,6 +109,15 @@ class Search:
     def modules(self) -> list[tuple[str, bool]]:
         """The entries of ``found``, without the function's own file."""
         return [one for one in self.found.items() if not self._stored.has(one[0])]
+
+    def parsed(self) -> list[str]:
+        """The config files that the modules in ``found`` only parse."""
+        files: list[str] = []
+        for path in self.found:
+            with contextlib.suppress(OSError, RecursionError):
+                text = self._stored.texts.get(path) or pathlib.Path(path).read_text("utf-8", "replace")
+                files += files_parsed_by(path, text)
+        return sorted(set(files))
 
     def file_of(self, spec: ModuleSpec | None) -> str | None:
         """Returns a spec's path if it is one of the user's source files, and otherwise None."""

@@ -19,6 +19,9 @@ from typing import Any
 
 from _acme.importing import search_path, versions
 
+#: Among the texts, a config file that modules parse is in base64, under its path with this ending.
+PARSED = "/(parsed)"
+
 
 class StoredModules:
     """A finder for ``sys.meta_path``.
@@ -63,7 +66,7 @@ class StoredModules:
             stored = self.stored_path(path)
             if stored is not None:
                 note("module", stored, "")
-                return _compiled(self.texts[stored], path), True
+                return _compiled(stored, path, self.texts), True
             path = places.absolute(path)
             if not places.is_users_module(path):
                 return cached_code(loading, name), False
@@ -144,10 +147,20 @@ class _NotifyingSpec(ModuleSpec):
                 end()
 
 
-def _compiled(text: str, path: str) -> types.CodeType:
+def _compiled(stored: str, path: str, texts: dict[str, str]) -> types.CodeType:
+    text: Any = texts[stored]
     # An mtime of None keeps linecache from reloading these lines from the file.
     linecache.cache[path] = (len(text), None, text.splitlines(True), path)
-    return compile(text, path, "exec", dont_inherit=True)
+    if parsed_files(texts):
+        from _acme.indexing.parsed_files import with_stored_files
+
+        text = with_stored_files(text, stored, texts)
+    code: types.CodeType = compile(text, path, "exec", dont_inherit=True)
+    return code
+
+
+def parsed_files(texts: dict[str, str]) -> dict[str, str]:
+    return {path: one for path, one in texts.items() if path.endswith(PARSED)}
 
 
 def _last_name(path: str) -> str:

@@ -13,11 +13,13 @@ import hashlib
 import json
 import re
 import warnings
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from _acme.exemptions import catches
 from _acme.exemptions.code import PLAIN_DECORATORS
+from _acme.indexing.configs import take_configs
+from _acme.indexing.flows import ModuleFlows
 
 Part = dict[str, Any]
 FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
@@ -44,23 +46,30 @@ _CALLED = re.compile(r"\w+(?=\s*\()|(?<=@)\w+")
 
 
 def serve(wire: Any) -> None:
-    """Answers with the parts of each text, and the part for code that has only these names."""
+    """Answers with the outline of each module, and the part for code that has only these names."""
     request = json.loads(wire.requests.read().decode())
-    outlines = [outline(base64.b64decode(text)) for text in request["texts"]]
+    files = request["files"]
+    outlines = [outline(base64.b64decode(text), path, files) for path, text in request["modules"]]
     answer = json.dumps({"outlines": outlines, "root": part_with_names(request["names"])})
     wire.answers.write(f"\n{answer}\n".encode())
     wire.answers.flush()
 
 
-def outline(text: bytes) -> list[Part] | None:
-    """Returns None for a text that this Python cannot compile."""
+def outline(text: bytes, path: str, files: Mapping[str, Sequence[str]]) -> dict[str, Any] | None:
+    """Returns a module's parts, configs and flows, or None if this Python cannot compile it."""
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")
             tree = ast.parse(text)
             # The parser accepts some mistakes, such as a repeated parameter.
             compile(tree, "<module>", "exec", dont_inherit=True)
-        return list(Module(tree).parts())
+        configs, classes = take_configs(tree, path, files)
+        flows = ModuleFlows(path).add_statements(tree.body).fields()
+        parts = [
+            {**one, "isPlain": True} if one.get("name") in classes else one
+            for one in Module(tree).parts()
+        ]
+        return {"parts": parts, "configs": configs, "flows": flows}
     except (SyntaxError, ValueError, RecursionError):
         return None
 

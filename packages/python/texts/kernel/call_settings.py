@@ -64,6 +64,10 @@ class CallSettings:
     def add_draws(self, modules: Iterable[str]) -> None:
         self._names += map(global_generators.setting_name, modules)
 
+    def add_stream(self) -> None:
+        """A stream follows from all entries of the call's arguments; see ``edit-judge.ts``."""
+        self._names.append("a random stream")
+
     def add_result(self, value: Any) -> None:
         if type(value) in (int, float) and not _figures:
             return

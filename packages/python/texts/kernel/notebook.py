@@ -42,6 +42,7 @@ class Function:
         self._spec = spec["pickled"]
         self._name = spec["name"]
         self.settings = CallSettings(self._spec.get("settings"))
+        self.has_config_arguments = bool(self._spec.get("configs", {}).get("arguments"))
         # Up to version 0.6.0, which sent no settings, calls could have other versions.
         in_kernel = self._spec.get("versions", {}) if "settings" in self._spec else {}
         imports = spec.get("text", "").split()

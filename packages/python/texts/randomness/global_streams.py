@@ -6,7 +6,7 @@ It also finds the calls that draw from a global generator, since only those depe
 from __future__ import annotations
 
 import types
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
 
 from _acme.observing.openers import after_import, remove_callbacks
@@ -35,6 +35,11 @@ class GlobalStreams:
         self._drawn: list[str] = []
         for module in global_generators.MODULES:
             after_import(module, self._add)
+
+    @property
+    def seeded(self) -> Collection[str]:
+        """The modules whose generators give streams."""
+        return self._roots.keys()
 
     def close(self) -> None:
         remove_callbacks(self)

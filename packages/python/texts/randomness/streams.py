@@ -10,7 +10,9 @@ from __future__ import annotations
 
 import contextlib
 import copy
+import multiprocessing
 import pickle
+import resource
 import types
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
@@ -52,6 +54,8 @@ class Streams:
         #: Returns the key of the running call. Most maps never need it.
         self._key: Callable[[], str] | None = None
         self._clones = _Clones()
+        self._has_copies = False
+        self._children_work = _children_work()
         self.draws = draws.Draws(self._objects, self._names)
         seeds = (pickled or {}).get("seeds", {})
         self._globals = GlobalStreams(seeds, self._map_number) if self._is_on else None
@@ -98,12 +102,24 @@ class Streams:
             self.draws.report(parent.name, str(parent.root))
         return self._globals.end_call() if self._globals else []
 
+    def has_used_stream(self, drawn: list[str]) -> bool:
+        """Whether the numbers of the call that has just ended may follow from its arguments.
+
+        A generator can be copied, and a child process can draw, without a trace in this one.
+        """
+        seeded = self._globals.seeded if self._globals else ()
+        has_children = bool(seeded) and (
+            bool(multiprocessing.active_children()) or _children_work() != self._children_work
+        )
+        return self._has_copies or bool(self._parents) or has_children or any(x in seeded for x in drawn)
+
     def add_copies(self, parents: Iterable[tuple[Any, ...]]) -> None:
         """Takes the generators that the running call has got from the notebook."""
         for parent in (Parent(*one) for one in parents):
             if parent.root is None:
                 self.draws.watch(parent.name, parent.generator)
             else:
+                self._has_copies = True
                 self._clones.add(parent)
 
     def _start(self, parents: Iterable[Parent]) -> None:
@@ -200,6 +216,11 @@ class _Clones:
             return pickle.loads(pickle.dumps(generator))
         parent = self._cloned[id(generator)] = self._started[id(generator)][0]
         return pickle.loads(parent.original or b"")
+
+
+def _children_work() -> int:
+    """Grows with each child process that has ended."""
+    return resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt
 
 
 def _once(key: Callable[[], str]) -> Callable[[], str]:

@@ -218,6 +218,8 @@ class Reuse:
             before = sha256 or _hash(self._finder.texts[path].encode())
             if before != (_hash(texts[path].encode()) if path in texts else _hash_of_file(path)):
                 return f"{path} has changed"
+        if modules.parsed_files(texts) != modules.parsed_files(self._finder.texts):
+            return "a config file has changed"
         for name in _top_names(texts, modules.project_of(spec)):
             if name in self._installed:
                 return f"your module {name} has the name of an installed one"

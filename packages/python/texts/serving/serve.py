@@ -268,6 +268,8 @@ class Calls:
             drawn = self.streams.end_call()
             if self.notebook is not None:
                 self.notebook.settings.add_draws(drawn)
+                if self.notebook.has_config_arguments and self.streams.has_used_stream(drawn):
+                    self.notebook.settings.add_stream()
         if self.reuse is not None:
             # A bare `except` may have caught the error of a repeated import.
             self.reuse.repeats.confirm()

@@ -1,4 +1,4 @@
-// After the user edits a module, stored results stay valid if the edit cannot affect them. `hasSameMeaning` decides
+// After the user edits a module, stored results stay valid if the edit cannot affect them. `changedCode` decides
 // that by comparing only the code that "counts" in the two versions.
 //
 // A top-level part of a module is ignored if it only defines a name, no call has used that name, and no code that
@@ -24,14 +24,42 @@ export interface CodeFacts {
   readonly uses: readonly CodeUse[];
 }
 
-export function hasSameMeaning(
+/** A module whose code that counts differs, with the names that differ. It has none if other statements do. */
+type ChangedModule = readonly [path: string, names: readonly string[]];
+
+/** Empty if the differences cannot matter. */
+export function changedCode(
   before: readonly ModuleOutline[],
   now: readonly ModuleOutline[],
   { entries, uses }: CodeFacts,
-): boolean {
+): ChangedModule[] {
   const facts = { entries, uses: withAllFunctions(uses, before) };
-  return new Reach(before, facts).meaning() === new Reach(now, facts).meaning();
+  const [old, current] = [new Reach(before, facts).meaning(), new Reach(now, facts).meaning()];
+  const paths = [...new Set([...old.keys(), ...current.keys()])].filter(
+    (path) => JSON.stringify(old.get(path)) !== JSON.stringify(current.get(path)),
+  );
+  const versionsOf = (path: string) =>
+    [before, now].map((modules) => modules.find((one) => one.path === path));
+  // An edit that names more code makes that count too, but it is not to blame.
+  const edited = paths.filter(
+    (path) => new Set(versionsOf(path).map((one) => one?.sha256)).size > 1,
+  );
+  return (edited.length > 0 ? edited : paths).map((path) => {
+    const [oldParts = [], newParts = []] = versionsOf(path).map((one) => one?.parts);
+    const without = (counting: Meaning = [], others: readonly CodePart[]) => {
+      const codes = new Set(["unused", ...others.map(({ code }) => code)]);
+      return counting.flatMap(([name, code]) => (codes.has(code) ? [] : name));
+    };
+    const names = new Set([
+      ...without(old.get(path), newParts),
+      ...without(current.get(path), oldParts),
+    ]);
+    return [path, names.has("") || !old.has(path) || !current.has(path) ? [] : [...names]];
+  });
 }
+
+/** The parts of a module that count: the name and code of each, and what else is read of it. */
+type Meaning = readonly (readonly [name: string, code: string, ...read: string[]])[];
 
 type PartInModule = readonly [module: ModuleOutline | undefined, part: CodePart];
 
@@ -181,23 +209,23 @@ class Reach {
     return this.#wasUsed(module, aspect, name) || (isPlain === true && this.#passed.has(name));
   }
 
-  /** A text that is equal for two versions if their differences cannot matter. */
-  meaning(): string {
+  /** By the path of each module, what is equal for two versions if their differences cannot matter. */
+  meaning(): Map<string, Meaning> {
     const isLookedFor = (module: ModuleOutline, name: string) =>
       [...(this.#patterns.get(module) ?? [])].some((one) => new RegExp(`^${one}$`).test(name));
-    const describe = (module: ModuleOutline, part: CodePart) => {
+    const describe = (module: ModuleOutline, part: CodePart): Meaning => {
       const { code, types, docs, name = "" } = part;
       // A lookup that found nothing would now find a new function.
-      if (!this.#counting.has(part)) return isLookedFor(module, name) ? [name] : [];
+      if (!this.#counting.has(part)) return isLookedFor(module, name) ? [[name, "unused"]] : [];
       const ifRead = (aspect: "types" | "docs", state = "") =>
         this.#isRead(module, part, aspect) ? state : "";
-      return [`${code} ${ifRead("types", types)} ${ifRead("docs", docs)}`];
+      return [[name, code, ifRead("types", types), ifRead("docs", docs)]];
     };
-    const texts = [...this.#loaded].map((module) => {
-      const parts = module.parts?.flatMap((part) => describe(module, part));
-      return JSON.stringify([module.path, this.#countsAsText(module) ? module.sha256 : parts]);
-    });
-    return texts.sort().join("\n");
+    const meaningOf = (module: ModuleOutline): Meaning =>
+      this.#countsAsText(module)
+        ? [["", module.sha256]]
+        : (module.parts ?? []).flatMap((part) => describe(module, part));
+    return new Map(Array.from(this.#loaded, (module) => [module.path, meaningOf(module)]));
   }
 }
 

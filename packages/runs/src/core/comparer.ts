@@ -86,5 +86,5 @@ export class Comparer {
 }
 
 /** Returns the other states of this dependency that the user has accepted. */
-export const acceptedStates = (entry: Dependency, accepted: readonly Accepted[]): Dependency[] =>
+const acceptedStates = (entry: Dependency, accepted: readonly Accepted[]): Dependency[] =>
   accepted.map(({ byKey }) => byKey.get(keyOf(entry))).filter((one) => one !== undefined);

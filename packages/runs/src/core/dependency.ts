@@ -38,6 +38,8 @@ export type NamesKind = "listing" | "glob";
  * - `context`: a hash of its command line or time zone; see {@link contextNames}.
  * - `setting`: a hash of a seed, or of settings of figures or texts, in a Python program; empty by default.
  * - `module`: the hash of a module's text. `version`: the `code_hash` of the function and its scripts.
+ * - `entries`: the hash of a stored text that has the entries of configs: `file PATH` for a file that a module parses,
+ *   `argument NAME`, or {@link variablesName}. Only the entries that a call looks up count; see `edits.ts`.
  * - `software`: the version of an installed package or program, named by its path.
  * - `program`: the file that the submitting program's PATH gives for a name.
  * - `search`: the folders of a variable such as PYTHONPATH in the submitting program.
@@ -57,6 +59,7 @@ export type ValueKind =
   | "setting"
   | "module"
   | "version"
+  | "entries"
   | "software"
   | "program"
   | "search"
@@ -67,6 +70,9 @@ export type ValueKind =
 
 /** Observers record these like variables, whose names cannot contain `=`. */
 export const contextNames = { commandLine: "=command line", timeZone: "=time zone" } as const;
+
+/** The name of the `entries` that a Python program's variables have. */
+export const variablesName = "variables";
 
 /** The state of a variable that holds a credential, whatever its value. */
 export const credentialState = "set";

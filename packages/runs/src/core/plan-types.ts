@@ -8,6 +8,7 @@ import type {
   Today,
   ValueDependency,
 } from "./dependency.js";
+import type { Basis, CallArguments, Edits } from "./edits.js";
 import type { FileStamp, FileTable } from "./file-versions.js";
 import type { CallList, MatchedCalls } from "./match-calls.js";
 import type { Observations } from "./observations.js";
@@ -43,14 +44,15 @@ export interface Evidence {
   /** The `code_hash` of a revision's calls. */
   codeAt(revision: number): string | undefined;
   /**
-   * Whether two versions of the code differ only in what cannot matter to the calls of a revision. An
-   * unfinished attempt may have run any of the code.
+   * What differs between a basis and today's configs and this version of the code, as far as it can matter to the calls
+   * of a revision. An unfinished attempt may have run any of the code.
    */
-  areEditsHarmless(
-    from: string,
-    to: string,
+  editsSince(
+    basis: Basis,
+    version: string,
     calls: { readonly revision: number; readonly isUnfinished?: boolean },
-  ): boolean;
+  ): Edits;
+  argumentsOf(id: number): CallArguments;
   /**
    * Whether this machine found the same program under this name when it planned the revision. The nodes may not see
    * that program.
@@ -116,6 +118,8 @@ export interface DesiredState {
     readonly change: string | undefined;
     /** Set if that description names no file or function. The name of a changed package is then shown instead. */
     readonly isUnnamed?: boolean;
+    /** What differs in a pickled function, without its modules. */
+    readonly ofFunction?: readonly string[] | undefined;
   };
   /** The files that a call names or needs, by its position. */
   readonly groupsAt: (at: number) => readonly FileGroup[];

@@ -18,7 +18,7 @@ import {
   namedChange,
   observedChange,
 } from "./changes.js";
-import { acceptedStates, Comparer, type Holder, type Viewpoint } from "./comparer.js";
+import { Comparer, type Holder, type Viewpoint } from "./comparer.js";
 import {
   type Dependency,
   type FileGroup,
@@ -27,13 +27,15 @@ import {
   type RevisionRecord,
   type Today,
   type ValueDependency,
+  variablesName,
 } from "./dependency.js";
 import { type Difference, difference, isSameFile } from "./difference.js";
+import { EditJudge } from "./edit-judge.js";
 import { absentFile, type FileStamp, isAbsent, unknownFile } from "./file-versions.js";
 import { GrownLists } from "./grown-lists.js";
 import type { Attempt } from "./observations.js";
 import type { ObservationGap } from "./observed-lines.js";
-import type { Evidence } from "./plan-types.js";
+import type { DesiredState, Evidence } from "./plan-types.js";
 import { leadsElsewhere } from "./pointers.js";
 import type { RunOutputs } from "./run-outputs.js";
 import { shadowFinder } from "./search-paths.js";
@@ -64,11 +66,7 @@ interface MapFacts {
   missingOf(id: number): string | undefined;
   readonly hasGainedCalls: (sinceRevision: number) => boolean;
   /** Describes how today's code differs. */
-  readonly code: {
-    readonly version: string;
-    readonly reason: string;
-    readonly isUnnamed?: boolean;
-  };
+  readonly code: DesiredState["code"] & { readonly reason: string };
   readonly shown: (path: string) => string;
 }
 
@@ -92,6 +90,7 @@ export class Verdicts {
   readonly #surroundings;
   readonly #runFacts;
   readonly #comparer: Comparer;
+  readonly #edits: EditJudge;
   readonly #grownLists: GrownLists;
   readonly #lists = new Map<string, readonly Dependency[]>();
   readonly #outputsRead = new Map<readonly Dependency[], readonly Dependency[]>();
@@ -110,6 +109,7 @@ export class Verdicts {
     this.#runFacts = { outputs, opened, shown, shadowed, isAcmes, pointers, today, cwd };
     const accepted = acceptances.filter(({ untilUpdate }) => !(untilUpdate && updates));
     this.#comparer = new Comparer(this.#surroundings, accepted);
+    this.#edits = new EditJudge(evidence, map.code);
     this.#grownLists = new GrownLists(evidence, this.#runFacts, map.hasGainedCalls);
   }
 
@@ -325,42 +325,40 @@ export class Verdicts {
 
   #judgeRevision(subject: Subject, inquiry: Inquiry): void {
     const { revision, codeHash } = subject;
-    const { version, isUnnamed } = this.#map.code;
-    const { scripts, areEditsHarmless, isProgramAsPlanned } = this.#evidence;
-    const hasSameMeaning = () =>
-      [
-        codeHash,
-        ...acceptedStates(["version", "", ""], inquiry.accepted).map((one) => one[2]),
-      ].some((from) => typeof from === "string" && areEditsHarmless(from, version, subject));
+    const { scripts, isProgramAsPlanned } = this.#evidence;
+    const compare = (entries: readonly Dependency[]) =>
+      this.#comparer.compareOnce(entries, inquiry);
+    const common = compare(this.#commonEntries(revision));
+    const ownVersion = (): Dependency[] =>
+      codeHash === undefined ? [] : [["version", "", codeHash]];
+    const version = compare(getOrInsert(this.#lists, `version ${codeHash}`, ownVersion));
+    const isEdit = ({ before: [kind] }: Difference) => kind === "module" || kind === "entries";
+    const settings = this.#recordOf(revision)?.settings ?? none;
+    const edits =
+      version.length > 0 || common.some(isEdit)
+        ? this.#edits.reasonsFor(subject, settings, inquiry.accepted)
+        : undefined;
+    const outdated = (reason: string | undefined): Change | undefined =>
+      reason === undefined ? undefined : { verdict: "outdated", reason };
     const rule = (one: Difference) => {
       const [kind, name] = one.before;
-      if (scripts.has(name) || (kind === "module" && hasSameMeaning())) return undefined;
+      if (kind === "entries") return outdated(name === variablesName ? undefined : edits?.data);
+      if (scripts.has(name) || (kind === "module" && edits?.code === undefined)) return undefined;
+      if (kind === "module" && edits?.code) return outdated(edits.code);
       if (kind === "program" && isProgramAsPlanned(name, revision)) return undefined;
       return observedChange(one, inquiry, this.#runFacts);
     };
-    this.#addFindings(
-      this.#comparer.compareOnce(this.#commonEntries(revision), inquiry),
-      inquiry,
-      rule,
-    );
+    this.#addFindings(common, inquiry, rule);
     if (codeHash === undefined) return;
-    if (codeHash === version || hasSameMeaning()) {
-      this.#addFindings(
-        this.#comparer.compareOnce(this.#newSettings(revision), inquiry),
-        inquiry,
-        rule,
-      );
-      return;
-    }
+    if (codeHash === this.#map.code.version || (version.length > 0 && edits?.code === undefined))
+      this.#addFindings(compare(this.#newSettings(revision)), inquiry, rule);
+    if (edits?.code === undefined) return;
+    const { isUnnamed } = this.#map.code;
     const { reason } =
       (isUnnamed && inquiry.findings.find(({ of }) => of === "code")) || this.#map.code;
-    const entries = getOrInsert(this.#lists, codeHash, (): Dependency[] => [
-      ["version", "", codeHash],
-    ]);
-    this.#addFindings(this.#comparer.compareOnce(entries, inquiry), inquiry, () => ({
-      verdict: "outdated",
-      reason,
-    }));
+    // Whoever accepts the code also accepts its variables.
+    const variables = common.filter(({ before }) => keyOf(before) === `entries ${variablesName}`);
+    this.#addFindings([...version, ...variables], inquiry, () => outdated(edits.code || reason));
   }
 
   #commonEntries(revision: number): readonly Dependency[] {
@@ -469,6 +467,7 @@ export class Verdicts {
     const { codeData, settings } = this.#evidence;
     if (codeData.has(name) || (kind === "variable" && settings.some((one) => one[1] === name)))
       return "setting";
+    if (kind === "entries" && name === variablesName) return "code";
     return /^(?:code|module|version|software|program|search|interpreter|config)$/.test(kind)
       ? "code"
       : "data";

@@ -1,5 +1,6 @@
 // When a run is started again with edited code, acme must decide whether the edit outdates its results. `CodeRecord` is
 // what the run stores about each version of its code for that comparison. `JudgedEdits` caches the decisions.
+import type { Edits } from "../core/edits.js";
 
 export interface CodeRecord {
   /** A hash of the function without the texts of its modules. */
@@ -8,23 +9,23 @@ export interface CodeRecord {
   readonly modules: readonly (readonly [path: string, sha256: string])[];
 }
 
-/** Caches whether edits were harmless, by a hash of all that decides it. Unused answers are dropped. */
+/** Caches what edits have changed, by a hash of all that decides it. Unused answers are dropped. */
 export class JudgedEdits {
-  readonly #stored: ReadonlyMap<string, boolean>;
-  readonly #asked = new Map<string, boolean>();
+  readonly #stored: ReadonlyMap<string, Edits>;
+  readonly #asked = new Map<string, Edits>();
 
-  constructor(entries: readonly (readonly [key: string, isHarmless: boolean])[] = []) {
+  constructor(entries: readonly (readonly [key: string, edits: Edits])[] = []) {
     this.#stored = new Map(entries);
   }
 
-  /** @param judge - returns undefined if it cannot decide now. The edit then counts as harmful, and is not cached. */
-  answer(key: string, judge: () => boolean | undefined): boolean {
-    const isHarmless = this.#asked.get(key) ?? this.#stored.get(key) ?? judge();
-    if (isHarmless !== undefined) this.#asked.set(key, isHarmless);
-    return isHarmless ?? false;
+  /** @param judge - returns undefined if it cannot decide now, which is not cached */
+  answer(key: string, judge: () => Edits | undefined): Edits | undefined {
+    const edits = this.#asked.get(key) ?? this.#stored.get(key) ?? judge();
+    if (edits !== undefined) this.#asked.set(key, edits);
+    return edits;
   }
 
-  entries(): [key: string, isHarmless: boolean][] {
+  entries(): [key: string, edits: Edits][] {
     return [...(this.#asked.size > 0 ? this.#asked : this.#stored)];
   }
 }

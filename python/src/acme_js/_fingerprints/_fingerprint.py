@@ -78,6 +78,8 @@ class Fingerprints:
         #: The functions, classes and modules that are pickled by value, and those imported, by id.
         self.definitions: dict[int, Any] = {}
         self.imported: dict[int, Any] = {}
+        #: The ids of those functions and modules that an object or an argument holds.
+        self.held: set[int] = set()
         #: All global and attribute names in the user's code, and the global names alone.
         self.mentioned: set[str] = set()
         self.global_names: set[str] = set()

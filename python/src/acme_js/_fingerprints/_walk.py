@@ -31,6 +31,8 @@ if TYPE_CHECKING:
 #: The depth of the attributes that are recorded, so that errors can name what changed.
 DETAIL_DEPTH = 4
 
+_CODE = (types.FunctionType, types.ModuleType)
+
 
 class Walk:
     """Traverses and hashes an object graph.
@@ -106,6 +108,8 @@ class Walk:
         kind: Any = type(value)
         if kind in definitions.PLAIN:
             return self._plain(value)
+        if kind in _CODE and (self._path or self._pending is None):
+            self._found.held.add(id(value))
         if id(value) not in self._known:
             # A placeholder digest, used if the value contains itself.
             self._known[id(value)] = value, f"cycle {len(self._path)}"

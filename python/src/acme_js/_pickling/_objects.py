@@ -14,6 +14,7 @@ from typing import Any
 
 from _acme.randomness import generators, global_generators
 from acme_js._arguments import Calls
+from acme_js._fingerprints._configs import describe_configs
 from acme_js._fingerprints._map_fingerprints import MapDefinition, fingerprint_map
 from acme_js._fingerprints._variables import Separated, separated
 from acme_js._generators import Children, SharedGenerators, key_of_call, with_states
@@ -150,6 +151,11 @@ class PickledMap:
         """Gives each call its own stream of the generators that it shares with others."""
         history = self.surroundings.set_up.history
         self.generators = SharedGenerators(self._map, history, earlier, used)
+
+    def add_configs(self) -> None:
+        """Lets the map's configs count by entry. A map that gets further functions must not."""
+        if configs := describe_configs(self._map, self.surroundings.state.changes):
+            self._pickled["configs"] = configs
 
     def start_streams(self, position: int, copies: dict[int, Any]) -> None:
         """Seeds the copied generators for a call in this process, as a worker would.

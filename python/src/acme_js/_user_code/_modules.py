@@ -80,7 +80,8 @@ class UsersModules:
             search.follow(name)
         except Exception:
             return None
-        return {"python": sys.executable, "cwd": os.getcwd(), "modules": search.modules()}
+        found = {"modules": search.modules(), "parsed": search.parsed()}
+        return {"python": sys.executable, "cwd": os.getcwd(), **found}
 
     def home_of(self, value: Any) -> tuple[Any, str] | None:
         """Returns the module and name of a sentinel or settings object created by a user module.

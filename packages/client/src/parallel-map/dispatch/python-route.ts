@@ -40,6 +40,7 @@ import {
   type MapDefinition,
   storageRules,
 } from "../options/compute-options.js";
+import { isParsedFile } from "../rerun/configs.js";
 import { isObservationOn } from "../rerun/observation.js";
 import { pythonCodeFiles, runsStoredModules } from "../rerun/python-files.js";
 
@@ -207,8 +208,10 @@ export const currentSources = (fn: MapDefinition["fn"]): Source[] =>
 
 /** Decodes module sources. Undecodable modules are skipped; Python reports the error if they are imported. */
 function decodeSources(modules: readonly Source[]): Record<string, string> {
+  const decode = (bytes: Buffer, path: string) =>
+    isParsedFile(path) ? bytes.toString("base64") : decodePython(bytes, path);
   const decoded = modules.flatMap(({ path, bytes }) =>
-    orElse(() => [[path, decodePython(Buffer.from(bytes), path)] as const], []),
+    orElse(() => [[path, decode(Buffer.from(bytes), path)] as const], []),
   );
   return Object.fromEntries(decoded);
 }

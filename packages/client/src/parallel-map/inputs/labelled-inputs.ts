@@ -1,9 +1,9 @@
 // The inputs of a map created in Python. Most Python values cannot be represented in JavaScript, so each
 // has a label for tables and messages, and an identifying reference that Python resolves.
 import type { MappedArgument } from "@acme/protocol";
-import { type ArgumentSource, decodeLabel } from "@acme/runs";
+import { type ArgumentSource, argumentNames, decodeLabel } from "@acme/runs";
 import type { Column } from "./call-source.js";
-import { type Inputs, makeInputs } from "./inputs.js";
+import { callArguments, type Inputs, makeInputs } from "./inputs.js";
 
 /**
  * Builds the inputs of a Python map. Entries of `mappedArguments` that have no references come last; they are shown
@@ -46,3 +46,12 @@ export function referenceColumns({ layout }: Inputs): ReadonlySet<number> {
 /** The references of the arguments that all calls share, by name. */
 export const sharedReferences = ({ shared }: Inputs) =>
   shared.at(-1) as Readonly<Record<string, string>>;
+
+/** The references of all arguments of one call, by name. */
+export const referencesAt = (inputs: Inputs, at: number) =>
+  callArguments(inputs, at).at(-1) as Readonly<Record<string, string>>;
+
+export function labelsAt(inputs: Inputs, at: number): Map<string, unknown> {
+  const labels = callArguments(inputs, at);
+  return new Map(argumentNames(inputs).map((name, k) => [name, labels[k]]));
+}

@@ -29,6 +29,8 @@ export interface CodeFiles {
   readonly mentioned?: ScriptFiles["mentioned"];
   /** The files whose texts are stored, so that calls run what was submitted. */
   readonly modules: readonly string[];
+  /** The config files that Python modules only parse. */
+  readonly parsed?: readonly string[] | undefined;
   /** The text of a Python function's own file, which is part of the function. */
   readonly mainSource?: Source | undefined;
   /** A JavaScript function, followed by its arguments. */

@@ -64,13 +64,13 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
     });
   const move = isMoved ? moveBetween(place?.cwd, cwd) : undefined;
   const moduleSwitches = pickled ? switchedModules(pickled, files.scripts, move !== undefined) : [];
-  const changes = [
+  const ofFunction = [
     ...(await codeDifferences(code, storedRun, move)).map((text) =>
       text === unnamedCodeChange && pythonFile ? `${pythonFile} changed` : text,
     ),
     ...moduleSwitches,
-    ...describeEdits(files.scripts),
   ];
+  const changes = [...ofFunction, ...describeEdits(files.scripts)];
   const latestVersion = acceptedVersions.at(-1);
   const legacyHash = code.formerParts && hashWithScripts(code.formerHash as string, request);
   const matchingVersion = acceptedVersions.findLast(({ sha256, alias = sha256 }) =>
@@ -80,7 +80,12 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
   const isSame = version === latestVersion?.sha256;
   const change = isSame || latestVersion === undefined ? undefined : firstOf(changes, "; ");
   return {
-    ofPlan: { version, change, isUnnamed: change === unnamedCodeChange },
+    ofPlan: {
+      version,
+      change,
+      isUnnamed: change === unnamedCodeChange,
+      ...(pickled && ofFunction.length > 0 && { ofFunction }),
+    },
     versions: (revision, equals) => [
       ...(isSame ? acceptedVersions.slice(0, -1) : acceptedVersions),
       {

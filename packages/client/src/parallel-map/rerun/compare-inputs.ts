@@ -13,11 +13,12 @@ import {
 import { pluralize } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
 import { InputsChangedError } from "../errors/map-errors.js";
-import { callArguments, type Inputs, makeInputs } from "../inputs/inputs.js";
-import { sharedReferences } from "../inputs/labelled-inputs.js";
+import { type Inputs, makeInputs } from "../inputs/inputs.js";
+import { referencesAt, sharedReferences } from "../inputs/labelled-inputs.js";
 import { range } from "../inputs/ranges.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { callKeys } from "./call-keys.js";
+import type { EarlierArguments } from "./config-arguments.js";
 import {
   describeArgumentChange,
   type PickledPair,
@@ -40,13 +41,14 @@ interface StoredRunContext {
   readonly storedRun: StoredRun;
   readonly move: Move | undefined;
   readonly pickled?: PickledPair | undefined;
+  readonly earlier?: EarlierArguments | undefined;
 }
 
 /** @throws ArgumentError, InputsChangedError where calls cannot be matched */
 export async function compareInputs(
   { fn, inputs, options }: Pick<MapDefinition, "fn" | "inputs" | "options">,
   { facts }: EncodedInputs,
-  { storedRun, move, pickled }: StoredRunContext,
+  { storedRun, move, pickled, earlier }: StoredRunContext,
 ): Promise<InputsComparison> {
   const { run, paths, calls } = storedRun;
   const { update, plan, redo } = options.resume ?? {};
@@ -95,7 +97,9 @@ export async function compareInputs(
   const storedCalls = { ...calls, keys: earlierKeys, movedKeys, usedKeys, revision };
   const legacyInputs = getLegacyMap(fn)?.inputs;
   const otherKeys =
-    (legacyInputs ?? usedPart) && (await callKeys(legacyInputs ?? inputs, usedPart));
+    earlier && storedInputs
+      ? await keysWithEarlier(inputs, storedInputs, earlier)
+      : (legacyInputs ?? usedPart) && (await callKeys(legacyInputs ?? inputs, usedPart));
   const matched = matchCalls(storedCalls, keys, otherKeys);
   const differences = describeDifferences(matched, hasCountChanged ? countsText : undefined);
   if (differences.length > 0 && storedInputs) {
@@ -120,8 +124,19 @@ export async function compareInputs(
   return { ...matched, keys: needsKeys ? keys : undefined, differences, warnings, isRevised };
 }
 
-const callReferences = (inputs: Inputs, at: number) =>
-  callArguments(inputs, at).at(-1) as Readonly<Record<string, string>>;
+/** The keys that calls would have with the stored run's configs, if they use the same entries of those. */
+async function keysWithEarlier(
+  inputs: Inputs,
+  stored: Inputs,
+  { names, isSameCall }: EarlierArguments,
+) {
+  const old = Object.entries(sharedReferences(stored)).filter(([name]) => names.includes(name));
+  const references = { ...sharedReferences(inputs), ...Object.fromEntries(old) };
+  const keys = await callKeys(
+    makeInputs({ ...inputs, shared: inputs.shared.with(-1, references) }),
+  );
+  return keys.map((key, at) => (isSameCall(at) ? key : ""));
+}
 
 /** Explains the first added call that cannot be matched with the calls of an earlier release. */
 function partialMatchWarnings(
@@ -131,7 +146,7 @@ function partialMatchWarnings(
 ): string[] {
   if (pickled?.now.extended === undefined || dropped.length === 0) return [];
   for (const [at, id] of ids.entries()) {
-    const texts = Object.entries(added.has(id) ? callReferences(inputs, at) : {}).flatMap(
+    const texts = Object.entries(added.has(id) ? referencesAt(inputs, at) : {}).flatMap(
       ([name, reference]) => partialCompareWarning(name, reference.slice(1), pickled) ?? [],
     );
     if (texts.length > 0) return texts;
@@ -163,8 +178,8 @@ function describeReplacedInput(
   const newAt = ids.findIndex((id) => added.has(id));
   const oldAt = [...range(before.count)].find((at) => taskIdAt(storedRun.calls, at) === dropped[0]);
   if (pickled === undefined || newAt < 0 || oldAt === undefined) return [];
-  const oldReferences = callReferences(before, oldAt);
-  return Object.entries(callReferences(now, newAt)).flatMap(([name, newReference]) => {
+  const oldReferences = referencesAt(before, oldAt);
+  return Object.entries(referencesAt(now, newAt)).flatMap(([name, newReference]) => {
     const text = describeArgumentChange(
       name,
       [oldReferences[name] ?? newReference, newReference],

@@ -29,6 +29,8 @@ import { displayPath } from "./call-files.js";
 import { type CodeFiles, codeFiles, noCodeFiles } from "./code-files.js";
 import { type ComparedCode, codeRecordOf, compareCode } from "./code-version.js";
 import { compareInputs, type InputsComparison } from "./compare-inputs.js";
+import { earlierArguments } from "./config-arguments.js";
+import { MapConfigs } from "./configs.js";
 import { gapOfAllCalls } from "./observation.js";
 import { runsStoredModules } from "./python-files.js";
 import { findRefusal } from "./refusal.js";
@@ -53,6 +55,7 @@ export interface Comparison {
   readonly calls: InputsComparison;
   readonly code: ComparedCode;
   readonly codeFiles: CodeFiles;
+  readonly configs: MapConfigs;
   readonly record: FileRecord;
   readonly files: RunFiles;
   /** The newest result of each call, by its number. */
@@ -77,19 +80,11 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
   const { map, state, hashOnWorkers } = input;
   const { storedRun, journal } = state;
   const { update, plan: isDryRun, acceptChanges } = map.options.resume ?? {};
-  const move = moveBetween(storedRun.run.place?.cwd, map.cwd);
-  const now = getPickled(map.fn);
-  const before = now && (await readPickledFunction(storedRun));
-  const pickled = before && { before, now };
-  const calls = await compareInputs(map, input.inputs, { storedRun, move, pickled });
   const results = newestResults(input.calls);
-  const record = await FileRecord.read(storedRun, map.cwd);
-  const foundCodeFiles = runsStoredModules(map)
-    ? noCodeFiles
-    : codeFiles(map.fn, input.code.frames, input.inputs.frames);
+  const { pickled, record, foundCodeFiles, configs, calls } = await compareCalls(input);
   const lookedMs = Date.now();
   const files = await inspectFiles({
-    ...{ map, storedRun, calls, results, record, hashOnWorkers },
+    ...{ map, storedRun, calls, results, record, configs, hashOnWorkers },
     code: foundCodeFiles,
     activeUntilMs: activeUntil(state, results),
     hasEndedCalls: journal.isOpen,
@@ -135,12 +130,41 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
     planUpdate: () => planWith({ update: true }),
   });
   return {
-    ...{ plan: planned, calls, code, record, files, lookedMs, results, changedTables, refusal },
+    ...{
+      plan: planned,
+      calls,
+      code,
+      configs,
+      record,
+      files,
+      lookedMs,
+      results,
+      changedTables,
+      refusal,
+    },
     codeFiles: foundCodeFiles,
     versions: distinctVersions([results.values(), ...state.replaced.byCall.values()]),
     planFor: (verified) =>
       planVerified(() => plan({ ...stored, results: newestResults(verified) }, desired), state),
   };
+}
+
+/** Which calls are the same depends on what their code uses of their arguments. */
+async function compareCalls(input: ComparisonInput) {
+  const { map } = input;
+  const { storedRun } = input.state;
+  const move = moveBetween(storedRun.run.place?.cwd, map.cwd);
+  const now = getPickled(map.fn);
+  const before = now && (await readPickledFunction(storedRun));
+  const pickled = before && { before, now };
+  const record = await FileRecord.read(storedRun, map.cwd);
+  const foundCodeFiles = runsStoredModules(map)
+    ? noCodeFiles
+    : codeFiles(map.fn, input.code.frames, input.inputs.frames);
+  const configs = new MapConfigs(map, storedRun.paths, foundCodeFiles, record);
+  const earlier = earlierArguments({ ...input, pickled, configs, record, code: foundCodeFiles });
+  const calls = await compareInputs(map, input.inputs, { storedRun, move, pickled, earlier });
+  return { pickled, record, foundCodeFiles, configs, calls };
 }
 
 /** A growing map is planned for the calls that it has had so far. */

@@ -23,7 +23,8 @@ import { isRestored } from "./stored-code.js";
  * count once a call has imported them.
  */
 export function pythonCodeFiles(target: PythonTarget) {
-  const userModules = modulesByTarget.get(target) ?? findImportsInSource(target);
+  const found = modulesByTarget.get(target);
+  const userModules = found?.modules ?? findImportsInSource(target);
   const scripts = userModules.flatMap(({ path, isNeighbour }) => (isNeighbour ? path : []));
   // The kernel's other modules are stored in case a call imports them, but count as code only if that
   // happens.
@@ -32,6 +33,7 @@ export function pythonCodeFiles(target: PythonTarget) {
   return {
     scripts,
     modules: [...new Set([...userModules.map(({ path }) => path), ...kernelPaths])],
+    parsed: found?.parsed,
     mainSource: mainSourceOf(target),
   };
 }

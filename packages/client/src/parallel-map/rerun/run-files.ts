@@ -39,6 +39,8 @@ import { programState } from "../options/program-state.js";
 import { acmeFileTest } from "./acme-files.js";
 import { displayPath, type NeededFiles } from "./call-files.js";
 import { type CodeFiles, hashedFiles } from "./code-files.js";
+import { argumentsByCall } from "./config-arguments.js";
+import type { MapConfigs } from "./configs.js";
 import { copiedGenerator } from "./copied-generators.js";
 import { linesAfterCalls } from "./ended-calls.js";
 import { arrayFacts, growthCheck } from "./list-facts.js";
@@ -58,6 +60,7 @@ interface FilesRequest {
   readonly results: ReadonlyMap<number, ResultInfo & Partial<StoredResult>>;
   readonly record: FileRecord;
   readonly code: CodeFiles;
+  readonly configs: MapConfigs;
   /** The latest time at which any call of the run may have been running. */
   readonly activeUntilMs: number;
   /** Whether calls have run whose end the owner has not recorded. */
@@ -166,7 +169,7 @@ interface Inspection extends Pick<RunFiles, "survey" | "named" | "settings"> {
 }
 
 function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence {
-  const { map, storedRun, record, code, activeUntilMs } = request;
+  const { map, storedRun, record, code, configs, activeUntilMs } = request;
   const { observations, earlierGaps, survey, named, settings, runParts } = inspection;
   const { run, paths } = storedRun;
   const { cwd } = map;
@@ -175,7 +178,15 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
   const storedModules = runsStoredModules(map) ? new Map(record.watched?.sources) : undefined;
   const observedSinceMs = record.watched?.observedSinceMs ?? Infinity;
   const { program = programState() } = map;
-  const today = lookAtToday({ survey, record, settings, program, storedModules, runParts });
+  const today = lookAtToday({
+    survey,
+    record,
+    settings,
+    configs,
+    program,
+    storedModules,
+    runParts,
+  });
   let nearby: { readonly listing: Listing | undefined } | undefined;
   let namedPaths: ReadonlySet<string> | undefined;
   return {
@@ -200,11 +211,20 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
     batchScript: commandSpec(map.fn)?.script?.path,
     array: arrayFacts(request),
     linesBeforeGrowth: growthCheck(today),
-    areEditsHarmless: new ModuleEdits({ map, paths, record, code, observations, today })
-      .areHarmless,
+    editsSince: new ModuleEdits({
+      map,
+      paths,
+      record,
+      code,
+      configs,
+      observations,
+      today,
+      isIgnored,
+    }).since,
+    argumentsOf: argumentsByCall(map, request.calls),
     isProgramAsPlanned: (name, revision) =>
       isProgramAsPlanned(name, settings, record.revisions.get(revision)),
-    settings: settings.entries,
+    settings: [...settings.entries, ...configs.entries],
     copiedGenerator: copiedGenerator(map, request.results),
     listing() {
       const rules = { paths, cwd, isExcluded: (path: string) => isIgnored(path) || isAcmes(path) };

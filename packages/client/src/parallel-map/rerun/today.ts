@@ -14,12 +14,14 @@ import {
 import { tryLstat } from "@acme/runtime/files";
 import { getOrInsert } from "@acme/runtime/values";
 import { contextStates, type ProgramState } from "../options/program-state.js";
+import type { MapConfigs } from "./configs.js";
 import type { MapSettings } from "./settings.js";
 
 interface TodaySources {
   readonly survey: FileSurvey;
   readonly record: FileRecord;
   readonly settings: MapSettings;
+  readonly configs: MapConfigs;
   readonly program: ProgramState;
   /** The hashes of the stored modules, if calls run those and not the files. */
   readonly storedModules: ReadonlyMap<string, string> | undefined;
@@ -55,6 +57,7 @@ export function lookAtToday(sources: TodaySources): Today {
     if (kind === "setting") return settings.ofSomeCalls && (settings.ofSomeCalls[name] ?? "");
     if (kind === "pointer") return settingOf(kind, name) ?? "";
     if (kind === "context") return contextStates(program).get(name) ?? settingOf(kind, name);
+    if (kind === "entries") return sources.configs.stateOf(name);
     if (kind === "streams") return "own";
     if (kind === "result") return runParts.get(name);
     if (kind === "module") return storedModules?.get(name) ?? survey.hashOf(name) ?? "";

@@ -1,6 +1,7 @@
 // Collects the provenance of a run for its HTML report. `readRunOrigin` returns its commands, code hash, versions
 // and seed, and `readRequestedLimits` the time and memory that it requested. Reports get shared, so only selected
 // fields are included, and never source code or the values of variables.
+
 import { relative } from "node:path";
 import { parseBytes, parseDurationMs } from "@acme/config";
 import type { RequestedLimit, ResultsPage } from "@acme/protocol/dashboard";
@@ -18,6 +19,7 @@ import { definedOnly, orElse } from "@acme/runtime/values";
 import { taskResources } from "../options/cluster-options.js";
 import { ignoredOptionNames } from "../options/cluster-origins.js";
 import { earlierOptions } from "../options/earlier-options.js";
+import { isParsedFile } from "../rerun/configs.js";
 import { storedRequests } from "../rerun/stored-requests.js";
 import { reportLimits } from "./limits.js";
 
@@ -30,7 +32,8 @@ export async function readRunOrigin(storedRun: StoredRun): Promise<ResultsPage["
     FileRecord.read(storedRun, cwd),
     readObservations(paths, () => undefined, 0),
   ]);
-  const files = [run.pythonFile ?? [], ...(record.watched?.sources ?? []).map(([path]) => path)];
+  const sources = (record.watched?.sources ?? []).map(([path]) => path);
+  const files = [run.pythonFile ?? [], ...sources.filter((path) => !isParsedFile(path))];
   const software = [...observations.common.values()].flat().filter(([kind]) => kind === "software");
   const versions = [
     ...sessions.flatMap((one) => [`acme ${one.versions?.acme}`, `Node ${one.versions?.node}`]),

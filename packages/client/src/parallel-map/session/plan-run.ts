@@ -14,6 +14,7 @@ import {
   fileNameOf,
   givenFolder,
   type HashFiles,
+  isSameCode,
   knownRun,
   lastEarlierRevision,
   mainRecords,
@@ -31,6 +32,7 @@ import {
   type StorageRules,
   type StoredRun,
   storedRules,
+  withStates,
 } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
 import { existsNow } from "@acme/runtime/files";
@@ -225,12 +227,18 @@ export function needsRevision({ state, calls, compared }: ProposedPlan): boolean
 }
 
 /** Returns the hashes of earlier code versions that have kept results and differ from this one only harmlessly. */
-function equalVersions({ versions, plan, code, files }: Comparison): string[] {
+function equalVersions({ versions, plan, code, files: { evidence } }: Comparison): string[] {
   const { version } = code.ofPlan;
-  const isEqual = ([revision, codeHash]: Comparison["versions"][number]) =>
-    codeHash !== version &&
-    plan.keptRevisions.has(revision) &&
-    files.evidence.areEditsHarmless(codeHash, version, { revision });
+  const isEqual = ([revision, codeHash]: Comparison["versions"][number]) => {
+    if (codeHash === version || !plan.keptRevisions.has(revision)) return false;
+    const settings = evidence.revisions.get(revision)?.settings ?? [];
+    const basis = withStates({ code: codeHash, entries: new Map() }, settings);
+    const edits = evidence.editsSince(basis, version, { revision });
+    // An entry that some calls look up has not concerned those that are kept, unless the user has accepted that.
+    return (
+      isSameCode(edits) && edits.entries.every((one) => one.of === "data" || one.conditions?.length)
+    );
+  };
   return [...new Set(versions.filter(isEqual).map(([, codeHash]) => codeHash))];
 }
 

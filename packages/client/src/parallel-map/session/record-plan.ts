@@ -86,12 +86,16 @@ function codesInUse({ versions, code, record, files }: Comparison): Comparison["
   ];
 }
 
-/** Returns the hashes of the stored module texts that the code versions of `codesInUse` still need. */
+/** Returns the hashes of the stored texts of modules and configs that the code versions of `codesInUse` still need. */
 export function textsToKeep(compared: Comparison): Set<string> {
   const { record, files } = compared;
   const modules = codesInUse(compared).flatMap(([revision, codeHash]) => [
     ...(record.codes.get(codeHash)?.modules ?? []),
     ...files.evidence.observations.modulesOf(revision),
   ]);
-  return new Set(modules.map(([, sha256]) => sha256));
+  const configs = [
+    ...codesInUse(compared).flatMap(([revision]) => record.revisions.get(revision)?.settings ?? []),
+    ...record.acceptances.flatMap(({ states }) => states),
+  ].flatMap(([kind, , state]) => (kind === "entries" ? `${state}` : []));
+  return new Set([...modules.map(([, sha256]) => sha256), ...configs]);
 }

@@ -44,6 +44,7 @@ import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js"
 import { acmeFileTest } from "../rerun/acme-files.js";
 import { displayPath } from "../rerun/call-files.js";
 import { commandCodeFiles } from "../rerun/code-files.js";
+import { isParsedFile, MapConfigs } from "../rerun/configs.js";
 import { listNearby, nearbyRoots } from "../rerun/nearby-files.js";
 import { entriesPerCall, expectedGap, isObservationOn, runsOnDask } from "../rerun/observation.js";
 import { runsStoredModules } from "../rerun/python-files.js";
@@ -142,9 +143,12 @@ export class SessionFiles {
     if (pending.length > 0) assertNoLostVariable(map, files.settings);
     recordPlan(map, planned.compared, storedRun.run.revision ?? 0);
     const modules = new Set([...codeFiles.modules, ...files.evidence.observations.modulePaths()]);
-    const sources = runsStoredModules(map)
-      ? storedSources(storedRun, record)
-      : [...modules].flatMap((path) => readSource(path) ?? []);
+    const sources = [
+      ...(runsStoredModules(map)
+        ? storedSources(storedRun, record).filter((one) => !isParsedFile(one.path))
+        : [...modules].flatMap((path) => readSource(path) ?? [])),
+      ...planned.compared.configs.sources.filter((one) => isParsedFile(one.path)),
+    ];
     const programScripts = commandSpec(map.fn) === undefined ? [] : codeFiles.scripts;
     const scripts = programScripts.filter((path) => !codeFiles.rewritten?.includes(path));
     const hasCalls = pending.length > 0 || map.inputs.isLazy;
@@ -168,9 +172,9 @@ export class SessionFiles {
   /** The module texts to store with the plan, and those of earlier plans that stay. */
   get texts(): { sources: readonly Source[]; earlierTexts: ReadonlySet<string> } {
     const { compared } = this.#run.planned ?? {};
-    const main = compared?.codeFiles.mainSource;
+    const others = [compared?.codeFiles.mainSource ?? [], compared?.configs.sources ?? []].flat();
     const earlierTexts = compared ? textsToKeep(compared) : new Set<string>();
-    return { sources: main ? [...this.sources, main] : this.sources, earlierTexts };
+    return { sources: [...new Set([...this.sources, ...others])], earlierTexts };
   }
 
   get program(): ProgramState {
@@ -450,6 +454,7 @@ export class SessionFiles {
       results: this.#keyByTaskId(results),
       record: this.record,
       code: this.#codeFiles,
+      configs: new MapConfigs(this.#map, this.#run.storedRun.paths, this.#codeFiles, this.record),
       activeUntilMs: Number.POSITIVE_INFINITY,
       hasEndedCalls,
       hashOnWorkers: undefined,

@@ -45,7 +45,7 @@ export async function adoptEarlierResults(
     .flatMap(([kind, path]): ValueDependency[] =>
       kind === "software" ? [[kind, path, present.softwareVersion(path)]] : [],
     );
-  const adopted = evidence.settings.filter(([kind]) => kind !== "streams");
+  const adopted = evidence.settings.filter(([kind]) => kind !== "streams" && kind !== "entries");
   const settings = new Map(
     [...adopted, ...software, ...(await scriptVariables(present))].map((entry) => [
       entry[1],
