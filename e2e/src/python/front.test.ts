@@ -101,6 +101,10 @@ it("keeps results through edits that cannot matter", { timeout: 300_000 }, (cont
 
 const stored = ["test_module_state", "test_import_files"];
 
+it("repeats only the calls that look up a changed entry", { timeout: 1_800_000 }, (context) =>
+  expectFrontTests(pythonFor(context), isSoak ? "test_entries" : "test_entries.Quick"),
+);
+
 it("sends what a program has stored in its modules", { timeout: 900_000 }, (context) =>
   expectFrontTests(pythonFor(context), ...stored.map((one) => (isSoak ? one : `${one}.Quick`))),
 );

@@ -36,11 +36,17 @@ LOOKUPS = {
     "by argument": ("def fit(s): return CFG['bads'][s]", ""),
     "missing key": ("def fit(s): return CFG.get('new', 0), 'new' in CFG", ""),
     "local": ("def fit(s):\n    part = CFG['filter']\n    return part['high']", ""),
-    "helper": ("def at(table, key): return table[key]\ndef fit(s): return at(at(CFG, 'bads'), key=s)", ""),
+    "helper": (
+        "def at(table, key): return table[key]\ndef fit(s): return at(at(CFG, 'bads'), key=s)",
+        "",
+    ),
     "getter": ("def part(name): return CFG[name]\ndef fit(s): return part('filter')['high']", ""),
     "method's namesake": ("import io\ndef fit(s): return CFG['bads'][s], hasattr(io, 'fit')", ""),
     "unused function": ("def plot(): return list(CFG)\ndef fit(s): return CFG['gain']", ""),
-    "spread part": ("def band(low, high): return high\ndef fit(s): return band(**CFG['filter'])", "low"),
+    "spread part": (
+        "def band(low, high): return high\ndef fit(s): return band(**CFG['filter'])",
+        "low",
+    ),
     "method of a part": ("def fit(s): return len(CFG['bads'].items())", BADS),
     "in a lambda": ("def fit(s): return (lambda: CFG['bads'][s])()", ""),
     "fallback": (
@@ -54,7 +60,10 @@ OTHER_USES = {
     "method": ("def fit(s): return str(CFG.items())", ALL),
     "text": ("def fit(s): return f'{CFG}'", ALL),
     "library": ("import json\ndef fit(s): return json.dumps(CFG)", ALL),
-    "library's namesake": ("import json\ndef dumps(x): return 0\ndef fit(s): return json.dumps(CFG)", ALL),
+    "library's namesake": (
+        "import json\ndef dumps(x): return 0\ndef fit(s): return json.dumps(CFG)",
+        ALL,
+    ),
     "returned": ("def fit(s): return CFG", ALL),
     "in a list": ("def fit(s): return str([CFG][0])", ALL),
     "eval": ("def fit(s): return CFG['dpi'] * 0 + eval('CFG')['gain']", ALL),
@@ -65,8 +74,14 @@ OTHER_USES = {
         ALL,
     ),
     "computed key": ("def fit(s): return CFG['ga' + 'in'.lower()]", ALL),
-    "reassigned argument": ("def fit(s):\n    s = s.replace('1', '2')\n    return CFG['bads'][s]", BADS),
-    "argument of a loop": ("def fit(s):\n    for s in ['s2']: pass\n    return CFG['bads'][s]", BADS),
+    "reassigned argument": (
+        "def fit(s):\n    s = s.replace('1', '2')\n    return CFG['bads'][s]",
+        BADS,
+    ),
+    "argument of a loop": (
+        "def fit(s):\n    for s in ['s2']: pass\n    return CFG['bads'][s]",
+        BADS,
+    ),
     "hidden argument": ("def fit(s): return [CFG['bads'][s] for s in ['s2']]", BADS),
     "other literal": ("def of(s): return CFG['bads'][s]\ndef fit(s): return of(s), of('s2')", ""),
     "helper as a value": (
@@ -77,7 +92,10 @@ OTHER_USES = {
         "def of(s): return CFG['bads'][s]\nSTEPS = [of]\ndef fit(s): return of(s), STEPS[0]('s2')",
         BADS,
     ),
-    "function of itself": ("def fit(s): return CFG['bads'][s] + (fit('s2') if s == 's1' else [])", ""),
+    "function of itself": (
+        "def fit(s): return CFG['bads'][s] + (fit('s2') if s == 's1' else [])",
+        "",
+    ),
     "replaced helper": (
         "def show(x): return 0\ndef swap():\n    global show\n    show = str\n"
         "def fit(s):\n    swap()\n    return show(CFG)",
@@ -90,7 +108,7 @@ OTHER_USES = {
     ),
     "further arguments": ("def show(*args): return str(args)\ndef fit(s): return show(CFG)", ALL),
     "walk": (
-        "def fit(s):\n    node = CFG\n    for _ in 'x': node = node['filter']\n    return str(node)",
+        "def fit(s):\n    node = CFG\n    for _ in 'x': node = node['filter']\n    return node",
         ALL,
     ),
     "generator": ("def parts(): yield CFG\ndef fit(s): return str(next(parts()))", ALL),
@@ -104,7 +122,10 @@ OTHER_USES = {
         "",
     ),
     "comparison": (f"def fit(s): return CFG == {START}", ALL),
-    "update": ("def fit(s):\n    own = dict(CFG['filter'])\n    own['low'] += 1\n    return own", "low"),
+    "update": (
+        "def fit(s):\n    own = dict(CFG['filter'])\n    own['low'] += 1\n    return own",
+        "low",
+    ),
 }
 #: These have code at the top of the module, which runs only on workers.
 OF_MODULES = {
@@ -116,7 +137,10 @@ OF_MODULES = {
     "star": ("from config import *\ndef fit(s): return CFG['gain']", ""),
     "globals": ("def fit(s): return globals()['CFG']['gain']", ALL),
     "module as a value": ("import config\ndef fit(s): return str(vars(config)['CFG'])", ALL),
-    "computed attribute": ("import config\ndef fit(s): return str(getattr(config, 'cfg'.upper()))", ALL),
+    "computed attribute": (
+        "import config\ndef fit(s): return str(getattr(config, 'cfg'.upper()))",
+        ALL,
+    ),
     "computed import": (
         "import importlib\ndef fit(s): return str(importlib.import_module('config').CFG)",
         ALL,
@@ -244,7 +268,9 @@ class Quick(Study):
         self.assertNotIn("dpi", str(caught.exception))
 
     def test_a_call_that_drew_from_a_stream_depends_on_its_whole_argument(self):
-        cell = "import random\ndef fit(s, cfg): return cfg['gain'] + (s == 's2' and random.random())"
+        cell = (
+            "import random\ndef fit(s, cfg): return cfg['gain'] + (s == 's2' and random.random())"
+        )
         fit = self.cell(cell)["fit"]
 
         def values(config, folder):
@@ -286,14 +312,18 @@ class Forms(Study):
         text = "import tomllib\nwith open('c.toml', 'rb') as f: CFG = tomllib.load(f)\n"
         for toml, calls in (("gain = 2", 2), ("# Note\ngain = 2\ndpi = 1", 0), ("gain = 2.0", 2)):
             Path("c.toml").write_text(toml)
-            self.assertEqual(self.update(self.in_module("def fit(s): return CFG['gain']", text)[0]), calls)
+            self.assertEqual(
+                self.update(self.in_module("def fit(s): return CFG['gain']", text)[0]), calls
+            )
 
     def test_dataclasses_and_namespaces(self):
         namespace = "from types import SimpleNamespace\nCFG = SimpleNamespace(**{})\n"
 
         def parsed(code, config):
             Path("config.json").write_text(json.dumps(config))
-            return self.in_module(code, "import json\n" + namespace.format("json.load(open('config.json'))"))
+            return self.in_module(
+                code, "import json\n" + namespace.format("json.load(open('config.json'))")
+            )
 
         makers = [
             parsed,

@@ -115,8 +115,8 @@ class Search:
         files: list[str] = []
         for path in self.found:
             with contextlib.suppress(OSError, RecursionError):
-                text = self._stored.texts.get(path) or pathlib.Path(path).read_text("utf-8", "replace")
-                files += files_parsed_by(path, text)
+                stored = self._stored.texts.get(path)
+                files += files_parsed_by(path, stored or pathlib.Path(path).read_bytes())
         return sorted(set(files))
 
     def file_of(self, spec: ModuleSpec | None) -> str | None:

@@ -1,8 +1,8 @@
 """Reduces code to how values flow through its variables, lookups and calls.
 
-``lookups.ts`` follows these flows to find the entries of configs that calls use; ``config-flows.ts``
-has the format. Whatever is not understood here is listed among the ``uses``, which count whole.
-Start at ``ModuleFlows``.
+``lookups.ts`` follows these flows to find the entries of configs that calls use, and
+``config-flows.ts`` has the format. Whatever is not understood here is listed among the ``uses``,
+which count whole. Start at ``ModuleFlows``.
 """
 
 from __future__ import annotations
@@ -68,7 +68,8 @@ class ModuleFlows:
             flow["positional"] = [one.arg for one in positional]
             flow["named"] = [one.arg for one in (*given.args, *given.kwonlyargs)]
             flow["defaults"] = {
-                one.arg: self.top.flow_of(value) if has_defaults else None for one, value in defaults
+                one.arg: self.top.flow_of(value) if has_defaults else None
+                for one, value in defaults
             }
             hints = [getattr(one, "annotation", None) for one in ast.walk(given)]
             self.top.visit_all([*hints, getattr(node, "returns", None)] if has_defaults else ())
@@ -261,7 +262,9 @@ class _Scope:
     def _call(self, node: ast.Call) -> Flow:
         name = ast.unparse(node.func) if node.args or isinstance(node.func, ast.Name) else ""
         is_computed = bool(node.args) and not isinstance(node.args[0], ast.Constant)
-        if (name in ("vars", "dir") and not node.args) or (is_computed and _EVALUATORS.fullmatch(name)):
+        if (name in ("vars", "dir") and not node.args) or (
+            is_computed and _EVALUATORS.fullmatch(name)
+        ):
             self.uses.append(["scope"])
         text = getattr(node.args[1], "value", None) if len(node.args) > 1 else None
         if name in ("getattr", "hasattr") and isinstance(text, str):

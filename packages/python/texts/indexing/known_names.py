@@ -37,7 +37,7 @@ _NO_FIELDS = ("ClassVar", "InitVar", "KW_ONLY")
 
 
 class KnownNames:
-    """The names whose values are certain at one place of a module. It serves ``eval`` as a scope."""
+    """The names whose values are certain at one place of a module. It is a scope for ``eval``."""
 
     def __init__(self, path: str) -> None:
         #: The dotted name that each imported or built-in name stands for.
@@ -77,7 +77,9 @@ class KnownNames:
         """The value of an expression if it is certainly a text or a path, and otherwise None."""
         if self.is_made_of(node, OF_PATHS, self.variables):
             with contextlib.suppress(Exception):
-                return value if isinstance(value := self.value_of(node), (str, os.PathLike)) else None
+                return (
+                    value if isinstance(value := self.value_of(node), (str, os.PathLike)) else None
+                )
         return None
 
     def __getitem__(self, name: str) -> Any:
@@ -130,7 +132,10 @@ class KnownNames:
         if any(one in ast.unparse(line.annotation) for one in _NO_FIELDS):
             return False
         values = [] if line.value is None else [line.value]
-        if isinstance(line.value, ast.Call) and self.origin_of(line.value.func) == "dataclasses.field":
+        if (
+            isinstance(line.value, ast.Call)
+            and self.origin_of(line.value.func) == "dataclasses.field"
+        ):
             given = [*line.value.args, *(one.value for one in line.value.keywords)]
             values = [one.body if isinstance(one, ast.Lambda) else one for one in given]
         return all(self.is_made_of(one, OF_LITERALS, self.classes) for one in values)

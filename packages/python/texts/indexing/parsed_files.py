@@ -105,8 +105,10 @@ def _parsings_in(tree: ast.Module, path: str) -> Iterator[Parsing]:
     return filter(None, (parsing(*one) for one in top_level(tree, path)))
 
 
-def files_parsed_by(path: str, text: str) -> list[str]:
-    return [one.file for one in _parsings_in(parse(text), path)] if _MAY_PARSE.search(text) else []
+def files_parsed_by(path: str, text: str | bytes) -> list[str]:
+    if not _MAY_PARSE.search(text if isinstance(text, str) else text.decode("latin-1")):
+        return []
+    return [one.file for one in _parsings_in(parse(text), path)]
 
 
 def with_stored_files(text: str, path: str, texts: Mapping[str, str]) -> str | ast.Module:

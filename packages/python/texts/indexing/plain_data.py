@@ -116,7 +116,9 @@ def entries_of(value: Any) -> dict[Any, Any] | None:
 
 
 def _is_key(key: Any) -> bool:
-    return type(key) in (str, type(None)) or (type(key) in (bool, int, float) and abs(key) < KEY_MAX)
+    return type(key) in (str, type(None)) or (
+        type(key) in (bool, int, float) and abs(key) < KEY_MAX
+    )
 
 
 def _whole(tree: Tree) -> str:

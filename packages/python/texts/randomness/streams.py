@@ -111,7 +111,8 @@ class Streams:
         has_children = bool(seeded) and (
             bool(multiprocessing.active_children()) or _children_work() != self._children_work
         )
-        return self._has_copies or bool(self._parents) or has_children or any(x in seeded for x in drawn)
+        has_generators = self._has_copies or bool(self._parents)
+        return has_generators or has_children or any(one in seeded for one in drawn)
 
     def add_copies(self, parents: Iterable[tuple[Any, ...]]) -> None:
         """Takes the generators that the running call has got from the notebook."""

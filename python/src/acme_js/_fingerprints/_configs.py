@@ -67,10 +67,14 @@ class _Configs:
         if not (arguments or self._variables or self._found.modules & self._files.keys()):
             return None
         known = {**self._found.definitions, **self._found.imported}
-        held = [one for key, one in known.items() if key in self._found.held or isinstance(one, type)]
+        held = [
+            one for key, one in known.items() if key in self._found.held or isinstance(one, type)
+        ]
         stored = list(self._stored())
         places = {(module, name) for module, name, _ in stored}
-        changed = (x.place for x in self._changes if (x.place.module, x.place.steps[0][1]) in places)
+        changed = (
+            x.place for x in self._changes if (x.place.module, x.place.steps[0][1]) in places
+        )
         return {
             "functions": [self._flows_of(one) for one in self._functions],
             "root": self._flow_of(function),
@@ -94,7 +98,9 @@ class _Configs:
                     yield name, tree
 
     def _stored(self) -> Iterator[tuple[str, str, Tree]]:
-        for module, name in dict.fromkeys((x.place.module, x.place.steps[0][1]) for x in self._changes):
+        for module, name in dict.fromkeys(
+            (x.place.module, x.place.steps[0][1]) for x in self._changes
+        ):
             value = vars(sys.modules[module]).get(name)
             if module in self._files and (tree := self._tree(Trees(self._describe), name, value)):
                 yield module, name, tree
@@ -115,7 +121,10 @@ class _Configs:
         """Stands for a function, class or module of the user's."""
         if id(value) in self._numbers:
             return ["attribute", ["module", f"/{self._numbers[id(value)]}"], ""]
-        if not issubclass(type(value), definitions.DEFINITIONS) or id(value) not in self._found.imported:
+        if (
+            not issubclass(type(value), definitions.DEFINITIONS)
+            or id(value) not in self._found.imported
+        ):
             return None
         if isinstance(value, types.ModuleType):
             is_package = any(one.startswith(f"{value.__name__}.") for one in self._files)
