@@ -14,6 +14,10 @@ it("follows what calls read of other runs, and the values of configs", { timeout
   expectFrontTests(pythonFor(context), "test_stages.OtherReads", "test_configs.Runs"),
 );
 
+it("shows outdated runs, and waits for earlier stages", { timeout }, (context) =>
+  expectFrontTests(pythonFor(context), "test_earlier_stages.Views", "test_earlier_stages.Waits"),
+);
+
 it("shows inputs, results and failed calls as they were", { timeout }, (context) =>
   expectFrontTests(pythonFor(context), "test_table"),
 );

@@ -37,7 +37,12 @@ it("passes large values through files", { timeout: 300_000 }, (context) =>
 );
 
 it("counts the values of read results and of configs", { timeout: 300_000 }, (context) =>
-  expectFrontTests(pythonFor(context), "test_stages.ReadResults", "test_configs.Values"),
+  expectFrontTests(
+    pythonFor(context),
+    "test_stages.ReadResults",
+    "test_earlier_stages.Quick",
+    "test_configs.Values",
+  ),
 );
 
 it("gives each call its own random numbers", { timeout: 300_000 }, (context) =>

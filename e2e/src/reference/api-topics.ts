@@ -19,7 +19,8 @@ export const topics: readonly Topic[] = [
   {
     name: "results",
     title: "Run folders and results",
-    files: /^(client\/parallel-map\/(status\/describe-run|control\/upkeep)|(runs|hdf5|tables)\/)/,
+    files:
+      /^(client\/parallel-map\/(status\/(?:describe-run|stages)|control\/upkeep)|(runs|hdf5|tables)\/)/,
   },
   {
     name: "detached-runs",

@@ -121,6 +121,7 @@ function runText(preview: RunPreview, runArgs: string): string {
     ...(run.fromScript ? indexRows(run) : inputRows(run)),
     ["done", calls === null ? String(done) : `${done}${percent(done, calls)}`],
     ...earlierCodeRows(run),
+    ...changeRows(run),
     ["failed", String(failed)],
     ["missing", missing === null ? "?" : String(missing)],
     ...timeRows(run),
@@ -149,14 +150,19 @@ function firstRowsText(preview: RunPreview): string {
   return `${lines.join("\n")}\n`;
 }
 
-const warningsText = ({ warnings, detached }: RunDescription): string =>
-  warnings
+const warningsText = ({ warnings, changes, detached }: RunDescription): string =>
+  [...changes, ...warnings]
     .filter((text) => text !== detached?.cause)
     .map((text) => `warning: ${escapeControlChars(text)}\n`)
     .join("");
 
 const ownerRows = ({ owner }: RunDescription): [string, string][] =>
   owner === null ? [] : [["owner", owner]];
+
+const changeRows = ({ outdated, doubtful }: RunDescription): [string, string][] =>
+  Object.entries({ outdated, doubtful }).flatMap(([name, count]) =>
+    count ? [[name, String(count)]] : [],
+  );
 
 const earlierCodeRows = ({ ofEarlierCode }: RunDescription): [string, string][] =>
   ofEarlierCode === 0 ? [] : [["", `${ofEarlierCode} by an earlier version of the code`]];

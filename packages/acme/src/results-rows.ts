@@ -1,6 +1,6 @@
 // Prints a run's table for `acme results`, in a format such as CSV or aligned for the terminal.
 import { pipeline } from "node:stream/promises";
-import { type RunResults, readResults } from "@acme/client";
+import { describeChanges, type RunResults, readResults } from "@acme/client";
 import { roundedText, shortenMiddle } from "@acme/runtime/text";
 import { numberIn } from "@acme/runtime/values";
 import { commandLimits } from "./limits.js";
@@ -20,7 +20,8 @@ export async function printRows(
   warn: (text: string) => void,
 ): Promise<void> {
   const results = await readResults(folder, { name });
-  for (const warning of results.warnings) warn(`acme: WARNING: ${warning}\n`);
+  for (const warning of [...(await describeChanges(folder, { name })), ...results.warnings])
+    warn(`acme: WARNING: ${warning}\n`);
   if (table !== undefined) {
     await print(results.text(table, { sort, head }));
     if (results.guardedColumns.size > 0) warn(guardedText([...results.guardedColumns]));

@@ -6,12 +6,24 @@ import { runsText } from "./run-list.js";
 it("shows folder, function, state, progress and start, and why a state is unknown", () => {
   const nowMs = new Date(2026, 0, 2, 12, 0, 0).getTime();
   const started = new Date(nowMs - 5 * 60_000).toISOString();
-  const base = { function: "fit", name: "fit", cause: null, isDetached: false, started };
+  const base = {
+    function: "fit",
+    name: "fit",
+    cause: null,
+    isDetached: false,
+    started,
+    outdated: null,
+    doubtful: null,
+    changes: [],
+  };
   const unread = { calls: null, done: null, failed: null };
+  const finished = { state: "done", calls: 9, done: 9, failed: 0 } as const;
   const runs: ListedRun[] = [
     { ...base, folder: "/a", state: "running", isDetached: true, calls: 9, done: 4, failed: 1 },
     { ...base, folder: "/b", state: "interrupted", calls: null, done: 2, failed: 0 },
     { ...base, folder: "/c", state: "unknown", cause: "EACCES", ...unread },
+    { ...base, ...finished, folder: "/d", outdated: 2, doubtful: 1 },
+    { ...base, ...finished, folder: "/e", changes: ["too large"] },
   ];
   const lines = runsText(runs, nowMs).trimEnd().split("\n");
   const start = "11:55:00 (5 min ago)";
@@ -20,6 +32,8 @@ it("shows folder, function, state, progress and start, and why a state is unknow
     ["/a", "fit", "running (detached)", "4/9, 1 failed", start],
     ["/b", "fit", "interrupted", "2/?", start],
     ["/c", "fit", "unknown", "-", start],
+    ["/d", "fit", "done", "9/9, 2 outdated, 1 doubtful", start],
+    ["/e", "fit", "done", "9/9, not checked", start],
     ["/c: EACCES"],
   ]);
 });

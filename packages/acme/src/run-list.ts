@@ -19,7 +19,11 @@ export function runsText(runs: readonly ListedRun[], nowMs = Date.now()): string
   return formatTable([titles, ...rows]) + causes.join("");
 }
 
-function progressText({ calls, done, failed }: ListedRun): string {
+function progressText({ calls, done, failed, outdated, doubtful, changes }: ListedRun): string {
   if (done === null) return "-";
-  return `${done}/${calls ?? "?"}${failed ? `, ${failed} failed` : ""}`;
+  const counts = Object.entries({ failed, outdated, doubtful }).flatMap(([name, count]) =>
+    count ? `${count} ${name}` : [],
+  );
+  const note = outdated === null && changes.length > 0 ? ["not checked"] : [];
+  return [`${done}/${calls ?? "?"}`, ...counts, ...note].join(", ");
 }

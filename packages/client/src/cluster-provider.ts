@@ -53,6 +53,11 @@ function registry(): ClusterProvider[] {
   return globals[registryKey];
 }
 
+/** The modules through which another process can reach the jobs of any detached run. */
+export const providerModules = (): string[] => [
+  ...new Set(registry().flatMap(({ detaching }) => detaching?.module ?? [])),
+];
+
 export const findProvider = (name: string | undefined): ClusterProvider | undefined =>
   registry().find((provider) => provider.name === name);
 

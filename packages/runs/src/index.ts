@@ -79,6 +79,16 @@ export { computedUnder } from "./core/restorable.js";
 export { parseRead } from "./core/run-reads.js";
 export { closeSnapshot, type Listing, snapshotBefore, snapshotOf } from "./core/snapshots.js";
 export {
+  type CallChange,
+  foldersAbove,
+  inputsIn,
+  listsIn,
+  moreSevere,
+  outputFolders,
+  resultReadsIn,
+  writerOf,
+} from "./core/stage-links.js";
+export {
   NoResultError,
   NoRunError,
   OutputExistsError,
@@ -92,7 +102,7 @@ export {
 } from "./errors.js";
 export { filesInFolder, folderNames, stampFrom, stampOf, statOf } from "./files/file-stamp.js";
 export { frameParts, readFrames, writeFrames } from "./files/frame-files.js";
-export { listenToReads } from "./files/read-listener.js";
+export { activeReadListener, listenToReads } from "./files/read-listener.js";
 export {
   describeResult,
   holdsNothing,

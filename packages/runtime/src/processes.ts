@@ -8,6 +8,7 @@ interface ProcessStat {
   readonly name: string;
   /** One letter; `Z` is a zombie. */
   readonly state: string;
+  readonly parent: number;
   readonly group: number;
   readonly hasTerminal: boolean;
   /** Clock ticks from the boot of the machine to the start of the process. */
@@ -26,6 +27,7 @@ export function processStat(pid: number | string): ProcessStat | undefined {
     return {
       name: line.slice(line.indexOf("(") + 1, nameEnd),
       state: fields[0] ?? "",
+      parent: Number(fields[1]),
       group: Number(fields[2]),
       hasTerminal: fields[4] !== "0",
       startTicks: Number(fields[19]),

@@ -47,6 +47,7 @@ NAMES: dict[str, str] = {
     "max_mem": "maxMem",
     "max_walltime": "maxWalltime",
     "update": "update",
+    "after": "after",
     "ignore": "ignore",
     "observe": "observe",
     "redo": "redo",

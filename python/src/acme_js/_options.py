@@ -111,9 +111,22 @@ def for_node(given: Mapping[str, Any], calls: Calls | None = None) -> dict[str, 
         if callable(options.get(name)) and calls is not None:
             each_call = map(calls.arguments, range(calls.count))
             options[name] = {"values": [options[name](*args, **named) for args, named in each_call]}
+    if "after" in options:
+        after = options["after"]
+        options["after"] = list(map(_stage, after if isinstance(after, (list, tuple)) else [after]))
     for name in options.keys() & IN_SECONDS:
         options[name] = _milliseconds(name, options[name])
     return {NAMES.get(name, name): value for name, value in options.items()}
+
+
+def _stage(run: Any) -> dict[str, str]:
+    """Names the run of a folder, a ``Run`` or a ``ParallelMap``."""
+    if isinstance(run, (str, os.PathLike)):
+        return {"folder": os.path.abspath(os.path.expanduser(run))}
+    run = getattr(run, "run", run)
+    if not isinstance(getattr(run, "folder", None), str):
+        raise TypeError(f"after is {run!r}: give a Run, a map that has one, or its folder")
+    return {"folder": run.folder, **({"name": run.name} if run.name else {})}
 
 
 def _milliseconds(name: str, seconds: Any) -> Any:

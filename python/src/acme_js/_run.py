@@ -69,7 +69,11 @@ class Run:
         self._which = {"folder": folder, "trust": trust, **({"name": name} if name else {})}
 
     def describe(self) -> dict[str, Any]:
-        """Returns the counts, state and warnings, as ``acme results --json`` prints them."""
+        """Returns the counts, state and warnings, as ``acme results --json`` prints them.
+
+        ``outdated`` and ``doubtful`` count the results that differ from the files and modules on
+        disk, and ``changes`` says why. The counts are ``None`` if the run was not checked.
+        """
         return self._read({"op": "describe"})
 
     @property
@@ -142,7 +146,7 @@ class Run:
                 display.log(
                     f"acme: WARNING: the run is incomplete ({why}); resume() continues it\n"
                 )
-            for warning in run["warnings"]:
+            for warning in run["changes"] + run["warnings"]:
                 display.log(f"acme: WARNING: {warning}\n" * (warning != cause))
         return self
 
@@ -170,6 +174,10 @@ class Run:
         run = self.describe()
         state = f", {run['detached']['state']}" if run["detached"] else ""
         counts = f"{run['done']} of {run['calls']} done, {run['failed']} failed"
+        for name in "outdated", "doubtful":
+            counts += f", {run[name]} {name}" if run[name] else ""
+        if run["outdated"] is None and run["changes"]:
+            counts += ", not checked for changes"
         return f"<Run of {self.name} in {self.folder}: {counts}{state}>"
 
     def _look_up(self) -> dict[str, Any]:

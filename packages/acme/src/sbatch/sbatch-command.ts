@@ -281,11 +281,13 @@ class SbatchCommand {
       keepsResults,
       update: update ? this.#toWaitingSubmission(true) : undefined,
     };
+    const hasDependency = this.#submission.directives.has("dependency");
     const [run, outcomeJob] = await this.#withOutcomeJob(work, (outcomeJob) =>
-      pmap.detach({ ...detachOptions, script: { outcomeJob, only } }),
+      pmap.detach({ ...detachOptions, script: { outcomeJob, only, hasDependency } }),
     );
     const summary = { name: this.#name, states, removed, plan, jobPerCallReason, outcomeJob };
-    if (isComplete) this.#print(upToDateText(summary, this.#submission));
+    if (run.waitsFor) await this.#printSubmitted(`${this.#name} waits for ${run.waitsFor}`);
+    else if (isComplete) this.#print(upToDateText(summary, this.#submission));
     else await this.#printSubmitted(submittedText(summary));
     const mail = run.job && mailJob && beginMailCommand(mailJob, run.job);
     if (mail) {

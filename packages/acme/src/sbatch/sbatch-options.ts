@@ -37,6 +37,7 @@ export function createOptionParser(): Command {
     .option("--dry-run", "show the translation and what would be computed, without submitting")
     .option("--job-per-call", "give each call its own job, for programs that use the job's id");
   addFlags(command, [local, maxMem, maxWalltime, retries, checkpoints, onError, thenCommand]);
+  addFlags(command, [mapOptions.after]);
   addFlags(command, [update, redo, acceptNewCode, acceptChanges, needs, makes, ignore, observe]);
   return command.addHelpText("after", help).exitOverride();
 }

@@ -7,7 +7,7 @@ import {
   chooseProvider,
   currentClient,
   type DetachOptions,
-  describeRun,
+  describeProgress,
   localClusterSetup,
   type MapRun,
   OtherUsersRunError,
@@ -71,7 +71,7 @@ export async function resumeMap(
   answers: AnswerWriter,
   signal: AbortSignal,
 ): Promise<unknown> {
-  const { owner } = await describeRun(folder, { name });
+  const { owner } = await describeProgress(folder, { name });
   if (owner !== null && !trust) {
     const reason = "resuming it executes their code; if you trust them, open it with trust=True";
     throw new OtherUsersRunError(folder, owner, reason);

@@ -3,6 +3,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import {
   CallReads,
   cancelRun,
+  describeChanges,
+  describeProgress,
   describeRun,
   PythonReader,
   type RunDescription,
@@ -32,8 +34,8 @@ export class RunReader {
   async describe(request: RunRequest & { readonly op: "describe" }): Promise<object> {
     const { folder, name, isLookup } = request;
     await updateContainer(folder, { name });
-    const describe = () => describeRun(folder, { name });
-    return summarizeRun(await (isLookup ? this.#callReads.lookingUp(describe) : describe()));
+    const lookUp = () => this.#callReads.lookingUp(() => describeProgress(folder, { name }));
+    return summarizeRun(await (isLookup ? lookUp() : describeRun(folder, { name })));
   }
 
   version(request: RunRequest): Promise<string> {
@@ -45,7 +47,8 @@ export class RunReader {
     const results = await readResults(folder, { name });
     for await (const text of results.pythonRows())
       await this.#answers.send({ event: "rows", text });
-    const { columns, inputColumns, warnings } = results;
+    const { columns, inputColumns } = results;
+    const warnings = [...(await describeChanges(folder, { name })), ...results.warnings];
     const metadata = { columns, inputColumns, warnings };
     if (!request.withLayout) return metadata;
     return { ...metadata, layout: await results.pythonLayout(), memoryBytes: machineMemoryBytes() };
@@ -90,7 +93,7 @@ export class RunReader {
     const { servePollMs, servePollShare } = commandLimits;
     for (;;) {
       const startMs = performance.now();
-      const polling = describeRun(folder, { name }).then((run) =>
+      const polling = describeProgress(folder, { name }).then((run) =>
         this.#answers.send(toProgressEvent(run)),
       );
       const pauseMs = () => Math.max(servePollMs, (performance.now() - startMs) / servePollShare);

@@ -90,6 +90,9 @@ async function runToEnd(
   try {
     const env = Object.assign(command.env, observation?.variables, {
       ACME_GUARD: guard.begin(graceMs),
+      // A map that the program starts must know that it cannot wait for this run.
+      ACME_OUTPUT_DIR: context.outputDir ?? "",
+      ACME_TASK_ID: `${context.taskId}`,
     });
     const start = { ...command, env, folder, stdin, ...output.listeners };
     const program = await startProgram(start).catch((error) => {

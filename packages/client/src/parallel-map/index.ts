@@ -44,6 +44,7 @@ export { type CleanupOptions, type CleanupReport, cleanup } from "./control/clea
 export { cancelRun, waitForRun } from "./control/end-run.js";
 export { consolidate, tidy, updateContainer } from "./control/upkeep.js";
 export { coordinate, listRunJobs } from "./detached/coordinator.js";
+export { submitDeferred } from "./detached/deferred.js";
 export type { DetachedRun, DetachOptions } from "./detached/submit.js";
 export { supervise } from "./detached/supervisor.js";
 export { endKeptJobs } from "./dispatch/kept-jobs.js";
@@ -65,6 +66,7 @@ export {
   RepeatedDrawsError,
   RunDetachedError,
 } from "./errors/map-errors.js";
+export { EarlierStageError } from "./errors/stage-errors.js";
 export type { CallArguments, One, Whole, WholeArguments } from "./inputs/argument-types.js";
 export type { CallValues } from "./inputs/call-requests.js";
 export { Each, each, Grid, grid, type Lazy, Shared, shared } from "./inputs/markers.js";
@@ -84,6 +86,7 @@ export type {
   RetryOptions,
 } from "./options/compute-options.js";
 export type { PerCallOptions, WithPerCall } from "./options/per-call-options.js";
+export type { EarlierStage } from "./options/stage-options.js";
 export { ParallelMap, type ResumeRunOptions } from "./parallel-map.js";
 export type { FailureRecord } from "./report/failure-text.js";
 export type { MapReport } from "./report/run-report.js";
@@ -99,12 +102,18 @@ export { makeObjectsFolder, type ObjectsFolder } from "./session/objects-folder.
 export { functionTagsIn, storedFunctionIn, variablesOfCalls } from "./session/pickled-run.js";
 export { type CallOutcome, readCallLog } from "./status/call-log.js";
 export { CallReads } from "./status/call-reads.js";
-export { describeRun, type RunDescription } from "./status/describe-run.js";
+export {
+  describeChanges,
+  describeProgress,
+  describeRun,
+  type RunDescription,
+} from "./status/describe-run.js";
 export { type ListedRun, type ListRunsOptions, listRuns } from "./status/list-runs.js";
 export { type LiveRun, liveRuns } from "./status/live-runs.js";
 export { previewRun, type RunPreview } from "./status/preview-run.js";
 export { PythonReader } from "./status/python-reader.js";
 export { firstCommand, scriptCalls } from "./status/script-run.js";
+export type { RunChanges } from "./status/stages/change-check.js";
 export type { DetachedStatus } from "./status/status.js";
 export { type UnendedRun, unendedRuns } from "./status/unended-runs.js";
 export type { RunWait } from "./status/wait-reason.js";

@@ -113,7 +113,7 @@ export async function findModules(info: PythonFunctionInfo, cwd: string): Promis
 
 const minPythonMinor = 9;
 
-function findInterpreterPath(requestedPython: string | true): string | undefined {
+export function findInterpreterPath(requestedPython: string | true): string | undefined {
   return (requestedPython === true ? defaultInterpreters() : [requestedPython])
     .flatMap(candidatePaths)
     .find(existsSync);

@@ -6,6 +6,8 @@ import type { Run } from "./run.js";
 const stateLabels: Readonly<Record<string, readonly [text: string, tone: string]>> = {
   done: ["finished", "done"],
   failed: ["finished, with failures", "failed"],
+  outdated: ["finished, but outdated", "warn"],
+  doubtful: ["finished, but may be outdated", "warn"],
   running: ["still running", "warn"],
   waiting: ["waiting", "warn"],
 };

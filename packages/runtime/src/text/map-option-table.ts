@@ -343,6 +343,13 @@ const reruns = {
     flag: "--json",
     help: "with --dry-run: print the plan as JSON to stdout",
   },
+  after: {
+    flag: "--after <folder>",
+    help: "wait until the run in this folder has all its results; repeatable",
+    parse: "repeatable",
+    python: "after",
+    check: "stages",
+  },
   ignore: {
     flag: "--ignore <pattern>",
     help: "files that are no dependencies, as 'cache/'; repeatable",

@@ -17,6 +17,7 @@ export type OptionCheck =
   | "resume"
   | "seconds"
   | "seed"
+  | "stages"
   | "stopClient"
   | "text"
   | "time";

@@ -30,7 +30,7 @@ import { cleanUp, ignoreIfGone, isGone, namesIn, systemErrorCode } from "@acme/r
 import { detachLimits } from "../core/detach-limits.js";
 import { OtherUsersRunError } from "../errors/map-errors.js";
 import { writeRunReport } from "../results-page/write-report.js";
-import { describeRun, type RunDescription } from "../status/describe-run.js";
+import { describeProgress, describeRun, type RunDescription } from "../status/describe-run.js";
 import {
   coordinatorLogMode,
   coordinatorLogPath,
@@ -42,6 +42,7 @@ import {
   readRecord,
   requestPath,
   type Submission,
+  thenClaimPath,
   writeJson,
   writeRecord,
 } from "../status/records.js";
@@ -168,15 +169,15 @@ async function finalizeRun(
 }
 
 /** @returns false if another process runs the command, or has run it and removed the private folder */
-async function claimThenCommand({ kept }: Submission): Promise<boolean> {
+async function claimThenCommand(run: Submission): Promise<boolean> {
   try {
-    return await writeJson(join(kept.folder, "then.json"), true, false);
+    return await writeJson(thenClaimPath(run), true, false);
   } catch (error) {
     if (isGone((error as Error).cause)) return false;
     // The command must also run when the disk quota is full, so claim it with a rename, which needs no
     // space.
     if (systemErrorCode(error) !== "disk-full") throw error;
-    const request = requestPath(kept.folder);
+    const request = requestPath(run.kept.folder);
     return (await rename(request, `${request}.ended`).then(() => true, ignoreIfGone)) ?? false;
   }
 }
@@ -195,7 +196,7 @@ async function runThenCommand(
   hasFolder: boolean,
 ): Promise<void> {
   const { calls, done, failed, container, advice, warnings } = hasFolder
-    ? await describeRun(run.folder, run)
+    ? await describeProgress(run.folder, run)
     : { ...readProgress(run), container: null, advice: null, warnings: [] };
   const env = {
     ...run.env,

@@ -18,11 +18,12 @@ for (const signal of ["SIGHUP", "SIGUSR1"] as const) process.on(signal, () => {}
 
 async function loadClient(): Promise<typeof import("../index.js")> {
   const client = await import(new URL("./index.js", import.meta.url).href);
-  if (run.module !== undefined) await import(run.module);
+  for (const module of run.deferred?.modules ?? [run.module ?? []].flat()) await import(module);
   return client;
 }
 
 if (role === "supervisor") await (await loadClient()).supervise(run, args[0]);
+else if (role === "deferred") process.exit(await (await loadClient()).submitDeferred(run));
 else {
   const origin: CoordinatorOrigin = JSON.parse(args[0] ?? "{}");
   // Claim the run before loading the package, since most claims fail.

@@ -25,6 +25,8 @@ export interface DetachOnlyOptions {
 
 interface ScriptSubmission {
   readonly outcomeJob: string | undefined;
+  /** Whether it has `--dependency`, whose outcome job compares the results after the earlier job. */
+  readonly hasDependency?: boolean | undefined;
   /** The positions of the only calls that are computed, and that decide the outcome. By default, all. */
   readonly only?: readonly number[] | undefined;
 }

@@ -6,15 +6,16 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { mkdir, open } from "node:fs/promises";
 import { hostname } from "node:os";
-import { isOtherUsers, OwnerToken } from "@acme/runs";
+import { findRun, givenFolder, isOtherUsers, OwnerToken, recordedName } from "@acme/runs";
 import { recordedCommandLine, standardError } from "@acme/runtime";
 import { pluralize } from "@acme/runtime/text";
-import { chooseProvider, startLocalCluster } from "../../cluster-provider.js";
+import { chooseProvider, providerModules, startLocalCluster } from "../../cluster-provider.js";
 import { commandWarnings } from "../../command/command.js";
 import { ArgumentError, NoClusterError } from "../../errors.js";
 import type { RunJob } from "../../kept-cluster.js";
+import { stagesInProgress } from "../control/await-stages.js";
 import { removePrivateFiles } from "../control/end-run.js";
-import { jobGroups } from "../dispatch/job-groups.js";
+import { type JobGroup, jobGroups } from "../dispatch/job-groups.js";
 import { resolveInterpreter } from "../dispatch/python-route.js";
 import { RunDetachedError } from "../errors/map-errors.js";
 import { clusterNotes } from "../options/cluster-options.js";
@@ -33,7 +34,9 @@ import {
   coordinatorProgram,
   type DetachRequest,
   progressPath,
+  type RunName,
   type RunProgress,
+  recordPath,
   requestPath,
   reserveDiskSpace,
   type Submission,
@@ -42,12 +45,14 @@ import {
 } from "../status/records.js";
 import { getRunJobs } from "../status/status.js";
 import { keptClusterFor } from "../status/submission.js";
+import { stagesText } from "../status/wait-reason.js";
 import { listWaiting } from "../status/waiting-submissions.js";
 import {
   type DetachOnlyOptions,
   storeDetachOptions,
   withEarlierOptions,
 } from "./detach-options.js";
+import { print as printToLog } from "./run-process.js";
 import { coordinatorBytes, submitFirstJobs } from "./submit-jobs.js";
 
 /** Options of {@link ParallelMap.detach}: those of `compute()` that do not depend on this process. */
@@ -63,6 +68,8 @@ export interface DetachedRun {
   readonly resultsContainer: string | undefined;
   /** Id of the first job that may coordinate; undefined if a background process does. */
   readonly job: string | undefined;
+  /** @internal Names the earlier stages for which it waits. */
+  readonly waitsFor?: string;
 }
 
 type Print = (text: string) => unknown;
@@ -84,7 +91,11 @@ export async function detachRun(
     ...mapDefinition.options,
     python: await resolveInterpreter({ ...mapDefinition, options: withPython }),
   };
-  const definition = { ...mapDefinition, options, only: requestedOptions.script?.only };
+  const { only, hasDependency } = requestedOptions.script ?? {};
+  const own = hasDependency ? undefined : await storedRunOf(mapDefinition);
+  const stages = await stagesInProgress(mapDefinition, own);
+  const comparison = stages.length > 0 ? "provisional" : undefined;
+  const definition = { ...mapDefinition, options, only, comparison } as const;
   const isShown = (text: string) =>
     options.progress !== false &&
     (requestedOptions.script === undefined || text.startsWith("WARNING"));
@@ -92,7 +103,9 @@ export async function detachRun(
   const folder = await RunSession.open(definition);
   // As in an attached run, `--quiet` does not hide these warnings.
   if (options.progress !== false || (options.advice ?? "program") !== "program") {
-    for (const text of folder.codeWarnings) standardError.write(`acme: WARNING: ${text}\n`);
+    const stageWarnings = comparison ? [] : await folder.files.stageWarnings();
+    for (const text of [...folder.codeWarnings, ...stageWarnings])
+      standardError.write(`acme: WARNING: ${text}\n`);
   }
   let submitted: SubmittedRun;
   try {
@@ -101,7 +114,7 @@ export async function detachRun(
       : { options: requestedOptions, note: undefined };
     for (const text of [...startLines(definition, folder), ...(note ? [note] : [])]) print(text);
     await folder.checkRestorable();
-    submitted = await submit(definition, folder, detachOptions, print);
+    submitted = await submit(definition, folder, { detachOptions, print, stages });
   } catch (error) {
     await folder.discard();
     throw error;
@@ -113,13 +126,52 @@ export async function detachRun(
     await folder.handOver(() => startSupervisor(request, token));
   } finally {
     // This fails if the supervisor has taken the token over. If it has not, the run must be seen to be dead.
-    await token.release().catch(() => {});
+    await token?.release().catch(() => {});
   }
   const callsText = `${pluralize(mapDefinition.inputs.count - folder.keptCount, "call")} of ${request.name}`;
-  print(`submitted ${callsText}${locationText(submitted, folder.keptCount)}`);
+  const waitsFor = comparison && stagesText(stages);
+  print(
+    waitsFor
+      ? `${request.name} waits for ${waitsFor}; a background process on ${request.host} then submits what is needed`
+      : `submitted ${callsText}${locationText(submitted, folder.keptCount)}`,
+  );
   for (const text of followHint(request.folder, options.advice, folder.nameInFolder)) print(text);
   const job = request.inJob ? jobs[0]?.name : undefined;
-  return { folder: request.folder, resultsContainer: folder.container.path, job };
+  return {
+    folder: request.folder,
+    resultsContainer: folder.container.path,
+    job,
+    ...(waitsFor && { waitsFor }),
+  };
+}
+
+/** The run that a map continues, if there is one. */
+async function storedRunOf({ fn, options: { outputDir } }: MapDefinition) {
+  if (outputDir === undefined) return undefined;
+  const name = await recordedName(fn, givenFolder(outputDir));
+  return findRun(outputDir, { name }).catch(() => undefined);
+}
+
+/** The second step of a submission that has waited for earlier stages. Its supervisor goes on with the new request. */
+export async function submitAgain(definition: MapDefinition, first: DetachRequest): Promise<void> {
+  const { thenCommand, coordinatorOptions, deferred, outcomeJob } = first;
+  const script = outcomeJob === undefined ? undefined : { outcomeJob };
+  const detachOptions = {
+    thenCommand,
+    coordinatorOptions,
+    coordinator: deferred?.coordinator,
+    script,
+  };
+  const folder = await RunSession.open(definition);
+  try {
+    for (const text of folder.planLines?.shown ?? []) printToLog(text);
+    for (const text of await folder.files.stageWarnings()) printToLog(`WARNING: ${text}`);
+    await submit(definition, folder, { detachOptions, print: printToLog, stages: [], first });
+  } catch (error) {
+    await folder.discard();
+    throw error;
+  }
+  await folder.handOver(async () => {});
 }
 
 function locationText({ request: { inJob, host }, jobs }: SubmittedRun, keptCount: number): string {
@@ -133,7 +185,8 @@ function locationText({ request: { inJob, host }, jobs }: SubmittedRun, keptCoun
 }
 
 /** Returns the messages that an attached run would print before its first call. */
-function startLines({ fn, inputs, options, note }: MapDefinition, folder: RunSession): string[] {
+function startLines(definition: MapDefinition, folder: RunSession): string[] {
+  const { fn, inputs, options, note, comparison } = definition;
   const notes = [
     ...storageRules(options).notes,
     ...folder.notes,
@@ -141,7 +194,7 @@ function startLines({ fn, inputs, options, note }: MapDefinition, folder: RunSes
   ];
   return [
     ...folder.drainWarnings().map((text) => `WARNING: ${text}`),
-    ...(folder.planLines?.shown ?? []),
+    ...(comparison === "provisional" ? [] : (folder.planLines?.shown ?? [])),
     ...(runsAsStored(fn) ? [storedFunctionText(fn, options.advice)] : []),
     ...(note ? [note] : []),
     ...(inputs.isGuessed ? [inputsText(inputs.description)] : []),
@@ -171,8 +224,35 @@ function assertDetachable(
 interface SubmittedRun {
   readonly request: DetachRequest;
   readonly jobs: readonly RunJob[];
-  /** Holds the private folder until the supervisor takes it over. */
-  readonly token: OwnerToken;
+  /** Holds the private folder until the supervisor takes it over. Undefined if the supervisor has it already. */
+  readonly token: OwnerToken | undefined;
+}
+
+interface SubmitOptions {
+  readonly detachOptions: DetachOnlyOptions;
+  readonly print: Print;
+  /** The earlier stages that are in progress. If there are any, no job is submitted. */
+  readonly stages: readonly RunName[];
+  /** The request of the first step, if this is the second. */
+  readonly first?: DetachRequest;
+}
+
+/** Returns the batch system, or undefined for this machine. @throws NoClusterError if the calls can run in neither */
+async function chooseDetaching(
+  { options }: MapDefinition,
+  { clusterRequest }: JobGroup,
+  print: Print,
+) {
+  const provider = options.local ? undefined : await chooseProvider(clusterRequest);
+  if (provider !== undefined && provider.detaching === undefined) {
+    throw new NoClusterError(`a run on ${provider.name} cannot be detached: use compute() instead`);
+  }
+  // Start a trial cluster, which is the only way to check that the calls fit on this machine.
+  const request = { ...(clusterRequest.singleClusterRequest ?? clusterRequest), workers: 1 };
+  const trialCluster = provider ? undefined : await startLocalCluster(request);
+  await trialCluster?.close();
+  for (const note of clusterNotes(options, trialCluster)) print(note);
+  return provider;
 }
 
 /**
@@ -182,8 +262,7 @@ interface SubmittedRun {
 async function submit(
   definition: MapDefinition,
   folder: RunSession,
-  detachOptions: DetachOnlyOptions,
-  print: Print,
+  { detachOptions, print, stages, first }: SubmitOptions,
 ): Promise<SubmittedRun> {
   let memoryEstimate: Promise<number | undefined> | undefined;
   const groups = jobGroups(definition, folder.settled, async () => {
@@ -192,32 +271,21 @@ async function submit(
     memoryEstimate ??= definition.estimateMemory?.().catch(() => undefined);
     return memoryEstimate;
   });
-  const [{ clusterRequest }] = groups;
   // If no calls are left, the background process finishes the container and no job is submitted.
-  const isComplete = folder.settled.size === definition.inputs.count;
-  const provider =
-    definition.options.local || isComplete ? undefined : await chooseProvider(clusterRequest);
-  if (provider !== undefined && provider.detaching === undefined) {
-    throw new NoClusterError(`a run on ${provider.name} cannot be detached: use compute() instead`);
-  }
-  // Start a trial cluster, which is the only way to check that the calls fit on this machine.
-  const trialCluster =
-    provider || isComplete
-      ? undefined
-      : await startLocalCluster({
-          ...(clusterRequest.singleClusterRequest ?? clusterRequest),
-          workers: 1,
-        });
-  await trialCluster?.close();
-  for (const note of clusterNotes(definition.options, trialCluster)) print(note);
-  const run = createSubmission(folder, provider?.name, detachOptions);
+  const needsJobs = stages.length === 0 && folder.settled.size < definition.inputs.count;
+  const provider = needsJobs ? await chooseDetaching(definition, groups[0], print) : undefined;
+  const run = createSubmission(folder, provider?.name, detachOptions, first?.id);
+  const { resume } = definition.options;
+  const deferred = { resume, coordinator: detachOptions.coordinator, modules: providerModules() };
   const request = {
     ...createRequest(run, definition, folder, detachOptions),
     module: provider?.detaching?.module,
+    ...(stages.length > 0 && { deferred }),
+    ...(first && { command: first.command }),
   };
   await mkdir(run.kept.folder, { recursive: true, mode: 0o700 });
   // Claim the private folder, or another map would remove it as abandoned.
-  const token = await OwnerToken.claim(run.kept.folder);
+  const token = first ? undefined : await OwnerToken.claim(run.kept.folder);
   const queue = getRunJobs(run);
   const counts = { calls: definition.inputs.count - folder.skipped.size, done: folder.keptCount };
   try {
@@ -237,12 +305,15 @@ async function submit(
       await folder.opened.owner.delete(coordinatorLogPath(run));
     await storeDetachOptions(folder.paths, detachOptions);
     await reserveDiskSpace(run);
-    if (!(await writeRecord(run, "", run))) throw new RunDetachedError(run.folder, "waiting");
+    if (stages.length > 0) await writeRecord(run, "-after", stages);
+    else await folder.opened.owner.delete(recordPath(run, "-after"));
+    if (!(await writeJson(recordPath(run, ""), run, first !== undefined)))
+      throw new RunDetachedError(run.folder, "waiting");
     return { request, jobs, token };
   } catch (error) {
-    await token.abandon();
+    await token?.abandon();
     await queue?.cancel(() => true).catch(() => {});
-    await removePrivateFiles(run);
+    if (first === undefined) await removePrivateFiles(run);
     throw error;
   }
 }
@@ -251,8 +322,8 @@ function createSubmission(
   { paths: { folder, records, name }, skipped }: RunSession,
   batchSystem: string | undefined,
   { coordinator, script }: DetachOnlyOptions,
+  id: string = randomUUID(),
 ): Submission {
-  const id = randomUUID();
   const run = {
     id,
     kept: keptClusterFor(id),
@@ -277,6 +348,7 @@ function createRequest(
   // Leave out the options that have already been applied or are stored with the run.
   const {
     resume,
+    after,
     inputWarnings,
     inputAmbiguities,
     inputFiles,
@@ -299,12 +371,12 @@ function createRequest(
   };
 }
 
-async function startSupervisor(request: DetachRequest, { id = "" }: OwnerToken): Promise<void> {
+async function startSupervisor(request: DetachRequest, token?: OwnerToken): Promise<void> {
   const log = await open(coordinatorLogPath(request), "a", coordinatorLogMode);
   // Do not keep the log open if jobs write to it: on NFS, this host would read zeros where other hosts have
   // appended.
   const output = request.inJob ? "ignore" : log.fd;
-  const argv = [coordinatorProgram(), request.kept.folder, "supervisor", id];
+  const argv = [coordinatorProgram(), request.kept.folder, "supervisor", token?.id ?? ""];
   const child = spawn(process.execPath, argv, {
     detached: true,
     stdio: ["ignore", output, output, "ipc"],

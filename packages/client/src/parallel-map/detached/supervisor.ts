@@ -32,15 +32,21 @@ import {
   SupervisorState,
   stepSupervisor,
 } from "./core/supervisor.js";
+import { awaitAndSubmit } from "./deferred.js";
 import { type CoordinatorOrigin, exitCodes } from "./job-place.js";
 import { appendToLog, countLaterStarts, print, submittingProcess } from "./run-process.js";
 
 /** @internal @param submitter - the id of the token with which the submitting process holds the private folder */
-export async function supervise(run: DetachRequest, submitter: string | undefined): Promise<void> {
+export async function supervise(
+  first: DetachRequest,
+  submitter: string | undefined,
+): Promise<void> {
   // The token's heartbeat shows other processes that the supervisor is alive.
-  await OwnerToken.claim(run.kept.folder, { predecessor: submitter });
-  const handle = new FolderHandle(run);
+  await OwnerToken.claim(first.kept.folder, { predecessor: submitter });
+  const handle = new FolderHandle(first);
   process.disconnect?.();
+  const run = first.deferred ? await awaitAndSubmit(first, handle) : first;
+  if (run === undefined) return runWaitingSubmissions(first);
   const jobs = getRunJobs(run);
   if (run.inJob) await superviseJobs(run, jobs as RunJobs, handle);
   else await restartCoordinators(run, handle);

@@ -78,7 +78,7 @@ export async function prestartWorkers(
   if (hasCluster || !getPythonInfo(fn) || !runsInProcess(definition)) return undefined;
   try {
     const hasRun = outputDir && existsSync(runPaths(givenFolder(outputDir), { name: fn.name }).run);
-    if (hasRun || resume?.plan || inputs.count === 0) return undefined;
+    if (hasRun || resume?.plan || options.after || inputs.count === 0) return undefined;
     const [{ clusterRequest }] = jobGroups(definition);
     return local || !(await chooseProvider(clusterRequest))
       ? await acquireWorkers(definition, clusterRequest, signal)

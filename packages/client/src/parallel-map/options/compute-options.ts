@@ -29,6 +29,7 @@ import type { Coordinator } from "./coordinator-info.js";
 import { optionLimits } from "./limits.js";
 import { getOptionCheck } from "./option-checks.js";
 import type { ProgramState } from "./program-state.js";
+import type { EarlierStage, Foreground } from "./stage-options.js";
 
 /** Progress of a map, as passed to `onProgress`. */
 export interface MapProgress {
@@ -173,6 +174,11 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
    * that an update notices changes to them. Default: the setting `map.observe`, else true.
    */
   readonly observe?: boolean | undefined;
+  /**
+   * The runs that must have ended, with all their results, before this map starts. A map whose stored results depend
+   * on a run in progress waits for it without this option.
+   */
+  readonly after?: EarlierStage | readonly EarlierStage[] | undefined;
   /** @internal Whether the map's batch jobs stay for the next map with this option, until `endKeptJobs`. */
   readonly keepsJobs?: boolean | undefined;
   /** @internal Present if the map's Python processes have lines to the user's program. */
@@ -226,6 +232,13 @@ export interface MapDefinition {
   readonly keepsJobOptions?: boolean;
   /** The positions of the only calls that may be computed. By default, all may. */
   readonly only?: readonly number[] | undefined;
+  /**
+   * `view`: the run is only compared with the files on disk. `provisional` and `deferred`: the first and the second
+   * step of a detached map that waits for earlier stages; see `detached/deferred.ts`.
+   */
+  readonly comparison?: "view" | "provisional" | "deferred" | undefined;
+  /** Set if opening the run waits for earlier stages. */
+  readonly foreground?: Foreground | undefined;
   /** Set if this process coordinates a detached run. */
   readonly coordinator?: Coordinator | undefined;
   /** The modules of a Python function as they were when the map began. A run folder has its own copies. */

@@ -72,6 +72,11 @@ const checks: Readonly<Record<Exclude<OptionCheck, "choice">, Check>> = {
     isValid: (value) => isNonNegativeInteger(value) && Number(value) < callLimits.seeds,
     expected: "below 2^32, from 0 on",
   },
+  stages: {
+    isValid: (value) =>
+      [value].flat().every((one) => isNonEmptyString(isString(one) ? one : Object(one).folder)),
+    expected: "the folder of a run, or a list of folders",
+  },
   stopClient: {
     isValid: (value) => value === "auto" || isBoolean(value),
     expected: '"auto", true or false',

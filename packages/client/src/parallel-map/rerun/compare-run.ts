@@ -13,7 +13,6 @@ import {
   type HashFiles,
   moveBetween,
   type Plan,
-  plan,
   type ResultInfo,
   type RunState,
   rerunLimits,
@@ -32,6 +31,7 @@ import { compareInputs, type InputsComparison } from "./compare-inputs.js";
 import { earlierArguments } from "./config-arguments.js";
 import { MapConfigs } from "./configs.js";
 import { gapOfAllCalls } from "./observation.js";
+import { planAs } from "./plan-as.js";
 import { runsStoredModules } from "./python-files.js";
 import { findRefusal } from "./refusal.js";
 import { inspectFiles, type RunFiles } from "./run-files.js";
@@ -90,7 +90,9 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
     hasEndedCalls: journal.isOpen,
   });
   const nameCalls = makeCallsFormatter(scriptArrayIndices(map), calls);
-  files.needed.assertNoneMissing(map.cwd, nameCalls);
+  // An earlier stage may have yet to write the files. To a view, a missing one is a change like any other.
+  if (map.comparison !== "view" && map.comparison !== "provisional")
+    files.needed.assertNoneMissing(map.cwd, nameCalls);
   const target = getPythonInfo(map.fn)?.target;
   const pythonFile = target?.type === "source" && !pickled ? target.source.filename : undefined;
   const runContext = { storedRun, pickled, pythonFile, cwd: map.cwd, record, survey: files.survey };
@@ -120,7 +122,7 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
     hasNoFileTable: record.isFirst,
   };
   const planWith = (overrides: Partial<DesiredState>) =>
-    plan({ ...stored, results }, { ...desired, ...overrides });
+    planAs(map, { ...stored, results }, { ...desired, ...overrides });
   const planned = await planVerified(() => planWith({}), state);
   const changedTables =
     calls.isRevised || acceptChanges ? [] : findChangedTables(map, record, files);
@@ -145,7 +147,10 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
     codeFiles: foundCodeFiles,
     versions: distinctVersions([results.values(), ...state.replaced.byCall.values()]),
     planFor: (verified) =>
-      planVerified(() => plan({ ...stored, results: newestResults(verified) }, desired), state),
+      planVerified(
+        () => planAs(map, { ...stored, results: newestResults(verified) }, desired),
+        state,
+      ),
   };
 }
 
@@ -217,7 +222,7 @@ function findChangedTables(
   { inputFiles }: FileRecord,
   { survey }: RunFiles,
 ): string[] {
-  if (map.options.inputFiles !== undefined) return [];
+  if (map.options.inputFiles !== undefined || map.comparison === "deferred") return [];
   return inputFiles.flatMap(([path, sha256]) =>
     (survey.hashOf(path) ?? sha256) === sha256 ? [] : displayPath(path, map.cwd),
   );

@@ -66,9 +66,12 @@ function findImportsInSource(target: PythonTarget): UserModule[] {
 }
 
 /** Whether a pickled or `module:name` function resumes with the module sources stored in its run. */
-export function runsStoredModules({ fn, options }: Pick<MapDefinition, "fn" | "options">): boolean {
+export function runsStoredModules(
+  map: Pick<MapDefinition, "fn" | "options" | "comparison">,
+): boolean {
+  const { fn, options, comparison } = map;
   const { update, plan, acceptNewCode } = options.resume ?? {};
-  const usesCurrentFiles = update || plan || acceptNewCode;
+  const usesCurrentFiles = (update || plan || acceptNewCode) && comparison !== "deferred";
   const hasModules = getPythonInfo(fn)?.target.type === "module" || getPickled(fn) !== undefined;
   return hasModules && isRestored(fn) && !usesCurrentFiles;
 }

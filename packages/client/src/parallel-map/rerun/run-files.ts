@@ -52,6 +52,7 @@ import { runsStoredModules } from "./python-files.js";
 import { type MapSettings, mapSettings } from "./settings.js";
 import { storedCommand } from "./stored-code.js";
 import { isProgramAsPlanned, lookAtToday } from "./today.js";
+import { assertQuickToHash } from "./view-limits.js";
 
 interface FilesRequest {
   readonly map: MapInFolder;
@@ -118,6 +119,7 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   ];
   for (const line of unrecorded) observations.add(line);
   await lookAtObserved(observations, survey, record);
+  if (map.comparison === "view") assertQuickToHash(survey, record);
   await survey.hashDoubtful(request.hashOnWorkers);
   const ofMap = {
     groupsAt: named.groupsAt,
@@ -148,7 +150,7 @@ function killedCalls({ map: { cwd }, storedRun: { run, paths }, record }: FilesR
 }
 
 /** Translates the paths of calls that ran in another working directory, unless only the old path exists. */
-function makeMover(cwd: string): (from: string) => Move | undefined {
+export function makeMover(cwd: string): (from: string) => Move | undefined {
   const moves = new Map<string, Move | undefined>();
   return (from) => {
     if (!moves.has(from)) {

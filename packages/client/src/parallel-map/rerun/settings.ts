@@ -27,6 +27,8 @@ export interface MapSettings {
   /** The states of a Python program's settings that count only for the calls which report them. */
   readonly ofSomeCalls?: Readonly<Record<string, string>> | undefined;
   readonly pointers: Pointers;
+  /** Set if the program that would submit the map is not known, so that only files count. */
+  readonly isUnknown?: true;
 }
 
 const setsSearchPath =
@@ -51,6 +53,11 @@ const searchEntries = (cwd: string): ValueDependency[] =>
 /** @param scripts - the paths of the scripts and programs that a command is known to run */
 export function mapSettings(map: MapInFolder, scripts: readonly string[]): MapSettings {
   const { entries, ...rest } = namedSettings(map, scripts);
+  if (map.comparison === "view") {
+    const { pointers } = pointerVariables({}, map.cwd, []);
+    const onDisk = entries.filter(([kind]) => kind === "config");
+    return { entries: onDisk, searchPath: undefined, pointers, isUnknown: true };
+  }
   const counted = [...searchVariables, ...entries.map(([, name]) => name)];
   const found = pointerVariables(map.program?.variables ?? process.env, map.cwd, counted);
   return { ...rest, entries: [...entries, ...found.entries], pointers: found.pointers };

@@ -121,7 +121,7 @@ const encodeParts = (parts: PickledFunction["parts"]) =>
 const getPickledFunction = ({ target }: Partial<PythonFunctionInfo> = {}) =>
   target?.type === "source" ? target.source.pickled : undefined;
 
-const framesToCode = (frames: Frames): Code => ({
+export const framesToCode = (frames: Frames): Code => ({
   hash: codeHash(frames),
   formerHash: olderCodeHash(frames),
   frames,
@@ -140,7 +140,7 @@ async function commandCode(command: CommandSpec): Promise<Code> {
 }
 
 /** Reads a version of a run's function, by default the latest. `command` is set if it is a command. */
-async function readCode(
+export async function readCode(
   { run, paths }: Pick<StoredRun, "run" | "paths">,
   move: Move | undefined,
   version = run.code.at(-1),
@@ -221,7 +221,7 @@ export async function storedCommands(storedRun: StoredRun): Promise<(CommandSpec
   return (await Promise.all(reads)).map((data) => data?.command);
 }
 
-async function decodeData(frames: Frames): Promise<StoredData | undefined> {
+export async function decodeData(frames: Frames): Promise<StoredData | undefined> {
   try {
     return (await decodeValue(frames, { onlyData: true })) as StoredData;
   } catch {

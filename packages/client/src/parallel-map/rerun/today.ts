@@ -9,6 +9,7 @@ import {
   type FileSurvey,
   folderNames,
   type RevisionRecord,
+  statOf,
   type Today,
 } from "@acme/runs";
 import { tryLstat } from "@acme/runtime/files";
@@ -46,6 +47,11 @@ export function isProgramAsPlanned(
   return isDirect && [path, dirname(path), dirname(dirname(path))].every(isUnchanged);
 }
 
+/** Whether only the submitting program knows this state. Software counts where its installation can be seen. */
+const isOfProgram = (kind: string, name: string): boolean =>
+  /^(?:variable|pointer|context)$/.test(kind) ||
+  (kind === "software" && statOf(dirname(name)) === undefined);
+
 export function lookAtToday(sources: TodaySources): Today {
   const { survey, record, settings, program, storedModules, runParts } = sources;
   const names = new Map<string, readonly string[]>();
@@ -53,6 +59,7 @@ export function lookAtToday(sources: TodaySources): Today {
   const settingOf = (kind: string, name: string) =>
     settings.entries.find((entry) => entry[0] === kind && entry[1] === name)?.[2];
   const readValue: Today["value"] = (kind, name) => {
+    if (settings.isUnknown && isOfProgram(kind, name)) return undefined;
     if (kind === "variable") return variableState(name, program.variables);
     if (kind === "setting") return settings.ofSomeCalls && (settings.ofSomeCalls[name] ?? "");
     if (kind === "pointer") return settingOf(kind, name) ?? "";

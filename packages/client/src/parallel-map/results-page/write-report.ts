@@ -139,6 +139,7 @@ async function buildResultsPage(
       ...new Set(
         [
           cause ?? [],
+          run.changes,
           openedTable.warnings,
           lostText(run),
           earlierCodeText(run, isFromPython),
@@ -179,6 +180,8 @@ function countByStatus(status: readonly Cell[]): ResultsPage["counts"] {
 }
 
 function getRunState(run: RunDescription, { failed, missing }: ResultsPage["counts"]): string {
+  const verdict = run.outdated ? "outdated" : run.doubtful ? "doubtful" : undefined;
+  if (verdict !== undefined && failed + missing === 0) return verdict;
   if (run.detached !== null) return run.detached.state;
   if (run.computedBy !== null) return "running";
   if (missing > 0 || run.calls === null) return "interrupted";

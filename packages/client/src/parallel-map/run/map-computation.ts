@@ -8,6 +8,8 @@ import type { Client } from "../../client.js";
 import { commandSpec, commandWarnings } from "../../command/command.js";
 import { getPacker } from "../../graph/packers.js";
 import { getPythonInfo } from "../../python/python-function.js";
+import { awaitInForeground } from "../control/await-stages.js";
+import { mapCoreLimits } from "../core/limits.js";
 import type { MapEnd, MapRules } from "../core/state.js";
 import { CallDispatcher } from "../dispatch/call-dispatcher.js";
 import { jobGroups } from "../dispatch/job-groups.js";
@@ -39,6 +41,7 @@ import { runsAsStored } from "../rerun/stored-code.js";
 import { previewPlan } from "../session/plan-run.js";
 import { RunSession } from "../session/run-session.js";
 import { hashLocally } from "../session/session-files.js";
+import { runsBeingRead } from "../status/stages/own-runs.js";
 import { hashOnCluster } from "./hash-on-cluster.js";
 import { isProfiled, MapReporter } from "./map-reporter.js";
 import { type DeferredError, type RunEnding, reportOutcome, showWarnings } from "./run-ending.js";
@@ -76,6 +79,7 @@ export class MapComputation {
   /** Undefined until the run folder is open, and if results are not written to files. */
   session: RunSession | undefined;
   #dispatcher: CallDispatcher | undefined;
+  #consumedCount = 0;
   /** Local workers that were started early. Cleared once they are handed to `withClient`. */
   #prestarted: ReturnType<typeof prestartWorkers> | undefined;
 
@@ -113,6 +117,7 @@ export class MapComputation {
 
   /** Reports that the user has consumed an outcome. */
   onConsumed(): void {
+    this.#consumedCount += 1;
     this.#dispatcher?.onConsumed();
   }
 
@@ -137,6 +142,7 @@ export class MapComputation {
     try {
       await this.#compute(stop);
     } finally {
+      if (this.session !== undefined) runsBeingRead.delete(this.session.paths.records);
       await (await this.#prestarted)?.release();
     }
   }
@@ -153,14 +159,13 @@ export class MapComputation {
       for (const line of [...plan.warnings, ...lines]) standardError.write(`acme: ${line}\n`);
       return this.report.end("complete");
     }
-    if (writesFiles(options.output ?? "files"))
-      this.session = await RunSession.open(this.definition, hash);
-    else assertNeededFilesExist(this.definition);
+    await this.#open(hash, stop);
     this.report.total -= this.session?.skipped.size ?? 0;
     const calls = this.#createDispatcher();
     this.#dispatcher = calls;
     try {
       this.#announceStart(logfile);
+      await this.#warnOfStages();
       if (runsAsStored(fn) && !this.definition.coordinator)
         this.printer.print(storedFunctionText(fn, options.advice));
       if ((this.session?.settled.size ?? 0) === inputs.count)
@@ -177,6 +182,29 @@ export class MapComputation {
       if (!calls.hasStarted) await this.session?.discard();
       throw error;
     }
+  }
+
+  /** Waits for earlier stages, and opens the run folder if the map has one. */
+  async #open(hash: HashFiles, stop: AbortSignal): Promise<void> {
+    const { options, coordinator } = this.definition;
+    const foreground = { print: (text: string) => this.printer.print(text), stop };
+    if (!writesFiles(options.output ?? "files")) {
+      await awaitInForeground(this.definition, foreground);
+      return assertNeededFilesExist(this.definition);
+    }
+    const definition = coordinator ? this.definition : { ...this.definition, foreground };
+    this.session = await RunSession.open(definition, hash);
+    runsBeingRead.set(this.session.paths.records, () => {
+      const room = options.maxInFlight ?? mapCoreLimits.inFlight;
+      const { done, total } = this.report;
+      const read = this.#consumedCount;
+      return done > read && total - read > room ? read : undefined;
+    });
+  }
+
+  async #warnOfStages(): Promise<void> {
+    for (const text of (await this.session?.files.stageWarnings()) ?? [])
+      this.printer.warnOfResults(text);
   }
 
   /**
@@ -327,6 +355,7 @@ export class MapComputation {
       continues,
       revoke: (positions) => this.#dispatcher?.revoke(positions),
     });
+    if (end === "complete") await this.#warnOfStages();
     if (this.#dispatcher?.lateError) throw this.#dispatcher.lateError;
   }
 

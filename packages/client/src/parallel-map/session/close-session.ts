@@ -97,6 +97,7 @@ async function reviewFiles(
   const { warnings, damaged = [] } = (await session.files.end(results, options)) ?? {};
   if (warnings === undefined) await session.files.save();
   else writers.runFile.replaceWarnings("files", warnings);
+  session.files.indexOutputs();
   const loss = await dropKeptContainer(
     session.opened,
     writers.accepted?.keptContainer,

@@ -33,10 +33,15 @@ const leftoverAgeMs = 3_600_000;
 /** An owner on another host may only be suspended, so its folder stays until it has been silent for two weeks. */
 const silentOwnerMs = 14 * 86_400_000;
 
-/** The runs that were claimed for their pickles and have not been opened yet, by records folder. */
+/** The runs that were claimed, as for their pickles, and have not been opened yet, by records folder. */
 const reservedOwners = new Map<string, Ownership>();
 
-/** Hands over the ownership that {@link makeObjectsFolder} took, or returns undefined if there is none. */
+/** Lets the next map that opens this run use an ownership that this process has already. */
+export function reserveOwner({ records }: Pick<RunPaths, "records">, owner: Ownership): void {
+  reservedOwners.set(records, owner);
+}
+
+/** Hands over the ownership that was reserved, or returns undefined if there is none. */
 export function takeReservedOwner({ records }: RunPaths): Ownership | undefined {
   const owner = reservedOwners.get(records);
   reservedOwners.delete(records);
@@ -63,7 +68,7 @@ export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsF
   const name = await recordedName({ name: request.function }, folder);
   const paths = runPaths(folder, { name, isGuest: await isSecondaryRunIn(folder, name) });
   refuseLinks(paths);
-  reservedOwners.set(paths.records, await takeOverRun(paths));
+  reserveOwner(paths, await takeOverRun(paths));
   const release = async () => {
     const owner = takeReservedOwner(paths);
     if (owner !== undefined) await releaseUnopened(owner, paths);

@@ -28,6 +28,7 @@ import {
   taskIdAt,
 } from "@acme/runs";
 import { cleanUpIfEmpty } from "@acme/runtime/files";
+import { awaitInForeground } from "../control/await-stages.js";
 import { takeOverRun } from "../control/take-over.js";
 import { addSummaries } from "../rerun/stored-code.js";
 import { defaultSizeWarnings } from "./default-sizes.js";
@@ -90,6 +91,7 @@ export async function openRun(map: MapOnDisk): Promise<OwnedRun> {
       await addSummaries(storedRun);
       await closeRecords(owner, paths);
     }
+    if (map.foreground) await awaitInForeground(map, map.foreground, { storedRun, owner });
     const plannedRun = packed
       ? await openWithNewPlan(map, packed, storedRun)
       : await openWithAcceptedPlan(map, storedRun);

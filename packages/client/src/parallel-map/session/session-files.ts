@@ -56,6 +56,8 @@ import {
   type RunFiles,
 } from "../rerun/run-files.js";
 import type { MapSettings } from "../rerun/settings.js";
+import { indexOutputs } from "../status/run-index.js";
+import { StageWarnings } from "../status/stages/stage-warnings.js";
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 import { recordListings, recordPlan, textsToKeep } from "./record-plan.js";
@@ -104,6 +106,10 @@ export class SessionFiles {
   /** The hashing of large files. Undefined until calls are about to be sent. */
   #largeFileHashing: Promise<void> | undefined;
 
+  /** What is known of the run's files: from the plan, and then from the end of the calls. */
+  #latestFiles: RunFiles | undefined;
+  readonly #stageWarnings = new StageWarnings();
+
   private constructor(
     map: MapOnDisk,
     run: OwnedRun,
@@ -115,6 +121,7 @@ export class SessionFiles {
     this.record = record;
     this.sources = sources;
     const { files, plan: planned } = run.planned?.compared ?? {};
+    this.#latestFiles = files;
     // Without calls, no later step hashes what an interrupted session or an earlier release has left.
     const isLeft = (path: string) =>
       planned?.pending.length === 0 && !hasHash(files?.survey.present.get(path) as FileStamp);
@@ -314,6 +321,7 @@ export class SessionFiles {
     if (waits) await this.#largeFileHashing;
     const files = await this.#inspect(results, true);
     const { evidence, unrecorded } = files;
+    this.#latestFiles = files;
     // Skip hashing after Ctrl-C. The next plan hashes the files that are still unchanged.
     if (waits) await this.#hashObserved(files);
     // Ignore write errors, since a full disk is reported when a result cannot be written.
@@ -341,6 +349,17 @@ export class SessionFiles {
       ...warn("doubtful", doubtful, redoDoubtful),
     ];
     return { warnings, damaged };
+  }
+
+  /** Returns the warnings about outdated earlier stages that this session has not given yet. */
+  stageWarnings(): Promise<string[]> {
+    return this.#stageWarnings.next(this.#run.storedRun, this.#latestFiles);
+  }
+
+  /** Notes in the list of runs where the calls have written. Not awaited, since the home folder may be slow. */
+  indexOutputs(): void {
+    const { observations } = this.#latestFiles?.evidence ?? {};
+    if (observations) void indexOutputs(this.#run.storedRun, observations);
   }
 
   /** Returns the numbers of the results whose dependencies are no longer as they were. */

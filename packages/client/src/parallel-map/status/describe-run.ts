@@ -37,11 +37,12 @@ import { WarnedCalls } from "../report/warned-calls.js";
 import { storedAdvice } from "../rerun/stored-requests.js";
 import { findOtherAuthor } from "./run-author.js";
 import { storedArrayIndices } from "./script-run.js";
+import { ChangeCheck, notChecked, type RunChanges } from "./stages/change-check.js";
 import { type DetachedStatus, getDetachedStatus } from "./status.js";
 import { findSubmission } from "./submission.js";
 
 /** The state of a run as recorded on disk; returned by {@link describeRun}. */
-export interface RunDescription {
+export interface RunDescription extends RunChanges {
   /** Path of the run folder. */
   readonly folder: string;
   /** Name of the mapped function. */
@@ -137,7 +138,8 @@ export interface RunDescription {
 }
 
 /**
- * Reads the progress, failures and file locations of a run from its folder.
+ * Reads the progress, failures and file locations of a run from its folder, and checks its results against the
+ * files and modules on disk.
  *
  * @param target - the run folder, or the map
  * @throws NoRunError if there is no run
@@ -151,9 +153,23 @@ export async function describeRun(
   target: RunTarget,
   which: WhichRun = {},
 ): Promise<RunDescription> {
+  return describeCalls(...(await loadCalls(target, which)));
+}
+
+/** @internal Like {@link describeRun}, without the time that it takes to check the results for changes. */
+export async function describeProgress(target: RunTarget, which: WhichRun) {
+  return describeRecords(...(await loadCalls(target, which)), "shell");
+}
+
+async function loadCalls(target: RunTarget, which: WhichRun) {
   const state = await RunState.load(await findRunToRead(folderOf(target), which));
   await new RunParts(state).note("status");
-  return describeCalls(state, await state.calls());
+  return [state, await state.calls()] as const;
+}
+
+/** @internal Returns the `changes` of {@link describeRun}. */
+export async function describeChanges(folder: string, which: WhichRun): Promise<readonly string[]> {
+  return (await new ChangeCheck().of(await findRun(folder, which))).changes;
 }
 
 /** Like {@link describeRun}, for a caller that has already loaded the state and its calls. */
@@ -161,6 +177,15 @@ export async function describeCalls(
   state: RunState,
   callStates: readonly CallState[],
   frontend: Frontend = "shell",
+): Promise<RunDescription> {
+  const changes = await new ChangeCheck().of(state.storedRun, [state, callStates]);
+  return { ...(await describeRecords(state, callStates, frontend)), ...changes };
+}
+
+async function describeRecords(
+  state: RunState,
+  callStates: readonly CallState[],
+  frontend: Frontend,
 ): Promise<RunDescription> {
   const { storedRun } = state;
   const { run, paths } = storedRun;
@@ -196,6 +221,7 @@ export async function describeCalls(
     owner: owner ?? null,
     output,
     ...counts,
+    ...notChecked(),
     missing: calls === null ? null : calls - endedCount,
     ofEarlierCode: countOfEarlierCode(results, storedRun),
     ...summarizeDurations(callStates, identifyCall),

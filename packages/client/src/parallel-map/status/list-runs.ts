@@ -1,5 +1,5 @@
 // Lists this user's recent runs with their state and progress. Reads their records, but not their result
-// files.
+// files, and checks the newest for changes.
 import { ArgumentError, checkOptions } from "@acme/protocol";
 import {
   countsUnder,
@@ -14,14 +14,16 @@ import {
   taskIdAt,
 } from "@acme/runs";
 import { withSharedQueries } from "@acme/runtime";
+import { checkLimits } from "../rerun/view-limits.js";
 import { runListLimits } from "./limits.js";
 import { readRecord } from "./records.js";
 import { type IndexedRun, indexedRuns } from "./run-index.js";
+import { ChangeCheck, notChecked, type RunChanges } from "./stages/change-check.js";
 import { type DetachedStatus, getDetachedStatus } from "./status.js";
 import { findSubmission } from "./submission.js";
 
 /** One run in the list of {@link listRuns}. */
-export interface ListedRun {
+export interface ListedRun extends RunChanges {
   /** Path of the run folder. */
   readonly folder: string;
   /** Name of the mapped function. */
@@ -56,7 +58,8 @@ export interface ListRunsOptions {
 
 /**
  * Lists your recent runs, newest first, including finished ones. Runs whose folder was deleted or moved are left out.
- * The counts are those that each run recorded; {@link describeRun} also checks that the result files exist.
+ * The counts are those that each run recorded; {@link describeRun} also checks that the result files exist, and
+ * checks runs for changes that are too large or too many here.
  *
  * @throws ArgumentError for an invalid `limit`
  * @example
@@ -79,20 +82,34 @@ export async function listRuns(options: ListRunsOptions = {}): Promise<ListedRun
 }
 
 async function loadNewestRuns(entries: IndexedRun[], limit: number): Promise<ListedRun[]> {
+  const found: FoundRun[] = [];
+  while (entries.length > 0 && found.length < limit) {
+    const batch = entries.splice(0, Math.min(runListLimits.readAtOnce, limit - found.length));
+    found.push(...(await Promise.all(batch.map(toListedRun))).filter((run) => run !== undefined));
+  }
+  const check = new ChangeCheck(checkLimits.listedCalls);
+  const untilMs = performance.now() + checkLimits.listMs;
   const runs: ListedRun[] = [];
-  while (entries.length > 0 && runs.length < limit) {
-    const batch = entries.splice(0, Math.min(runListLimits.readAtOnce, limit - runs.length));
-    runs.push(...(await Promise.all(batch.map(toListedRun))).filter((run) => run !== undefined));
+  for (const { storedRun, ...run } of found) {
+    const changes =
+      storedRun === undefined || run.state === "running" || run.state === "waiting"
+        ? notChecked()
+        : performance.now() > untilMs
+          ? notChecked("the list has too many runs")
+          : await check.of(storedRun);
+    runs.push({ ...run, ...changes });
   }
   return runs;
 }
 
-async function toListedRun(entry: IndexedRun): Promise<ListedRun | undefined> {
+type FoundRun = Omit<ListedRun, keyof RunChanges> & { readonly storedRun?: StoredRun };
+
+async function toListedRun(entry: IndexedRun): Promise<FoundRun | undefined> {
   const { folder, name, started } = entry;
   const location = { folder, function: entry.function, name };
   try {
     const storedRun = await loadIndexedRun(entry);
-    return storedRun && { ...location, ...(await inspectRun(storedRun)), started };
+    return storedRun && { ...location, ...(await inspectRun(storedRun)), started, storedRun };
   } catch (error) {
     const counts = { calls: null, done: null, failed: null };
     const cause = (error as Error).message;

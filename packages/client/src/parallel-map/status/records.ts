@@ -36,6 +36,9 @@ export interface Submission {
   readonly startsWaiting?: true | undefined;
 }
 
+/** A run, by its folder and its function's name in file names. */
+export type RunName = Pick<Submission, "folder" | "name">;
+
 /** `request.json` in the private folder. */
 export interface DetachRequest extends Submission {
   readonly options: ComputeMapOptions;
@@ -56,6 +59,14 @@ export interface DetachRequest extends Submission {
   readonly coordinatorBytes?: number | undefined;
   /** The number of jobs submitted initially. */
   readonly jobs?: number | undefined;
+  /** Set until the earlier stages have ended. It has the options that apply only then; see `deferred.ts`. */
+  readonly deferred?:
+    | (Pick<ComputeMapOptions, "resume"> & {
+        readonly coordinator: "job" | "here" | undefined;
+        /** Like `module`, for all batch systems that the run or its earlier stages may use. */
+        readonly modules: readonly string[];
+      })
+    | undefined;
 }
 
 /** `detached-state.json`, written by the current or most recent coordinator. */
@@ -102,6 +113,8 @@ interface RecordTypes {
   readonly "-end": RunEnd;
   /** The marker of `acme cancel`. */
   readonly "-cancel": true;
+  /** The earlier stages for which the run waits, also in the foreground, or has waited in vain. */
+  readonly "-after": readonly RunName[];
   /** Written by version 0.2.0 when it started the `thenCommand`. */
   readonly "-then": true;
 }
@@ -155,12 +168,12 @@ export function readRecord<P extends keyof RecordTypes>(
   }
 }
 
-/** Writes a record. Only `-state` is overwritten; for other records, returns false if the file already exists. */
+/** Writes a record. Only `-state` and `-after` are overwritten; for others, returns false if the file exists. */
 export const writeRecord = <P extends keyof RecordTypes>(
   location: RecordsLocation,
   part: P,
   value: RecordTypes[P],
-) => writeJson(recordPath(location, part), value, part === "-state");
+) => writeJson(recordPath(location, part), value, part === "-state" || part === "-after");
 
 const reservePath = ({ records }: RecordsLocation): string => join(records, "detached-reserve");
 
@@ -197,6 +210,9 @@ export async function removeDetachedRecords(
 
 export const requestPath = (folder: string): string => join(folder, "request.json");
 export const dashboardPath = ({ kept }: Submission): string => join(kept.folder, "dashboard.json");
+
+/** Exists once a process has begun to run the `thenCommand`. */
+export const thenClaimPath = ({ kept }: Submission): string => join(kept.folder, "then.json");
 
 export const progressPath = ({ kept }: Submission): string => join(kept.folder, "progress.json");
 /** The file in which the supervisor records why it cannot submit jobs. */

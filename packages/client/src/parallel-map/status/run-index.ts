@@ -3,12 +3,13 @@
 
 import { createHash } from "node:crypto";
 import { mkdir, readFile, realpath } from "node:fs/promises";
-import { isAbsolute, join, resolve } from "node:path";
+import { dirname, isAbsolute, join, resolve } from "node:path";
 import { clustersFolder } from "@acme/credentials";
 import { publishBytes } from "@acme/hdf5";
-import { forEachFile, type StoredRun } from "@acme/runs";
+import { forEachFile, type Observations, outputFolders, type StoredRun } from "@acme/runs";
 import { namesIn, removeFile, statCached } from "@acme/runtime/files";
 import { runListLimits } from "./limits.js";
+import { stageLimits } from "./stages/limits.js";
 
 export interface IndexedRun {
   /** Distinguishes the run from a later run in the same folder. */
@@ -18,34 +19,47 @@ export interface IndexedRun {
   readonly name: string;
   /** When it was last started or resumed, in ISO 8601 format. */
   readonly started: string;
+  /** The folders below which its calls have written files. Undefined until its session has ended. */
+  readonly writes?: readonly string[] | undefined;
 }
 
 const indexFolder = (): string => resolve(clustersFolder(), "..", "runs");
 
-/** Adds a run to the index. Never rejects, since a map must work even if the home folder is full or read-only. */
-export async function indexRun({ run, paths }: Pick<StoredRun, "run" | "paths">): Promise<void> {
+let lastWrite: Promise<void> = Promise.resolve();
+
+/** Changes run one after another, and never reject: a map must work even if the home folder is full or read-only. */
+function changeEntry(paths: StoredRun["paths"], change: (path: string) => Promise<void>) {
+  const index = indexFolder();
+  const write = async () => {
+    // Name the file after the run's location, so that it replaces any earlier entry for that location.
+    const location = JSON.stringify([await realpath(paths.folder), paths.name]);
+    const file = `${createHash("sha256").update(location).digest("hex").slice(0, 24)}.json`;
+    await change(join(index, file));
+  };
+  lastWrite = lastWrite.then(write).catch(() => {});
+  return lastWrite;
+}
+
+const writeEntry = (path: string, entry: IndexedRun) =>
+  publishBytes(path, [Buffer.from(JSON.stringify(entry))], { replace: true, syncsFile: false });
+
+/** Adds a run to the index. */
+export function indexRun({ run, paths }: Pick<StoredRun, "run" | "paths">): Promise<void> {
   const { runId, name } = run;
   const started = new Date().toISOString();
-  try {
-    const index = indexFolder();
-    const entry: IndexedRun = {
-      runId,
-      folder: paths.folder,
-      function: run.function,
-      name,
-      started,
-    };
-    // Name the file after the run's location, so that it replaces any earlier entry for that location.
-    const location = JSON.stringify([await realpath(paths.folder), name]);
-    const file = `${createHash("sha256").update(location).digest("hex").slice(0, 24)}.json`;
-    await mkdir(index, { recursive: true, mode: 0o700 });
-    const bytes = Buffer.from(JSON.stringify(entry));
-    await publishBytes(join(index, file), [bytes], { replace: true, syncsFile: false });
-    await dropOldest(index);
-  } catch {
-    // The only consequence is that the run is not listed.
-  }
+  return changeEntry(paths, async (path) => {
+    await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+    await writeEntry(path, { runId, folder: paths.folder, function: run.function, name, started });
+    await dropOldest(dirname(path));
+  });
 }
+
+/** Adds where a run has written, so that the search for the writer of a file need not open every run. */
+export const indexOutputs = ({ paths }: StoredRun, observations: Observations): Promise<void> =>
+  changeEntry(paths, async (path) => {
+    const writes = outputFolders(observations, stageLimits.outputFolders);
+    await writeEntry(path, { ...JSON.parse(await readFile(path, "utf8")), writes });
+  });
 
 /** Removes the oldest entries in bulk, so that most maps do not have to stat every file. */
 async function dropOldest(index: string): Promise<void> {
@@ -79,9 +93,14 @@ export async function indexedRuns(): Promise<IndexedRun[]> {
 }
 
 function isEntry(value: unknown): value is IndexedRun {
-  const { runId, folder, function: functionName, name, started } = Object(value);
+  const { runId, folder, function: functionName, name, started, writes = [] } = Object(value);
   const areStrings = [runId, folder, functionName, name, started].every(
     (one) => typeof one === "string",
   );
-  return areStrings && isAbsolute(folder) && Number.isFinite(Date.parse(started));
+  return (
+    areStrings &&
+    Array.isArray(writes) &&
+    isAbsolute(folder) &&
+    Number.isFinite(Date.parse(started))
+  );
 }

@@ -21,7 +21,7 @@ import {
   type Submission,
 } from "./records.js";
 import type { VerifiedSubmission } from "./submission.js";
-import { explainWait, type RunWait } from "./wait-reason.js";
+import { explainWait, type RunWait, stageWait } from "./wait-reason.js";
 import { listWaiting } from "./waiting-submissions.js";
 
 /** The status of a detached run, as reported by {@link describeRun}. */
@@ -138,6 +138,8 @@ async function inspectRun(
       (await explainDeath(run, state, isBackgroundProcess ? undefined : coordinatorCandidates));
     return state.ending ?? { state: "died", cause };
   }
+  const stages = readRecord(run, "-after");
+  if (Array.isArray(stages)) return { state: "waiting", waitingFor: stageWait(stages) };
   const heartbeat = hasOwner ? await readHeartbeat(run.records) : undefined;
   // Check the heartbeat too, since the queue shows a job as running for minutes after its node was lost.
   const isHeartbeatStale = Date.now() - (heartbeat?.atMs ?? 0) > detachLimits.heartbeatGapMs;

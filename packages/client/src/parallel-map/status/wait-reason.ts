@@ -1,14 +1,17 @@
 // `explainWait` says what a detached run is waiting for and what the user can do, based on its jobs and records.
+import { firstOf } from "@acme/runs";
 import { formatClock, pluralize } from "@acme/runtime/text";
 import type { RunJob, SubmitObstacle } from "../../kept-cluster.js";
+import type { RunName } from "./records.js";
 
 /** What a detached run is waiting for while none of its calls can run. */
 export interface RunWait {
   /**
    * `queue`: its jobs are pending. `quota`: the user may submit no more jobs. `batch-system`: it refuses jobs or does
    * not answer. `retry`: jobs have failed, and more follow after a pause. `coordinator`: one is about to start.
+   * `stage`: a run whose files or results it uses is in progress.
    */
-  readonly reason: "queue" | "quota" | "batch-system" | "retry" | "coordinator";
+  readonly reason: "queue" | "quota" | "batch-system" | "retry" | "coordinator" | "stage";
   /** A description of the reason, including the batch system's message. */
   readonly text: string;
   /** When the wait began, in ISO 8601 format; null if unknown. */
@@ -29,6 +32,17 @@ export interface WaitReasonInput {
   readonly workedMs: number | undefined;
   readonly nowMs: number;
 }
+
+export const stagesText = (stages: readonly RunName[]): string =>
+  `the earlier ${stages.length === 1 ? "stage" : "stages"} ` +
+  firstOf([...new Set(stages.map(({ folder }) => folder))], ", ");
+
+export const stageWait = (stages: readonly RunName[]): RunWait => ({
+  reason: "stage",
+  text: stagesText(stages),
+  since: null,
+  advice: "nothing: the results are compared, and the calls start, when that has ended",
+});
 
 /** @returns undefined while calls can run */
 export function explainWait(input: WaitReasonInput): RunWait | undefined {
