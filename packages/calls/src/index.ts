@@ -84,7 +84,13 @@ export { type FolderSign, type FolderView, viewFolder, writeResults } from "./ma
 export { currentValue, machineId } from "./observe/current-state.js";
 export { observationOff } from "./observe/observed-start.js";
 export { compilePortableLibrary, observerLibrary } from "./observe/observer-library.js";
-export { findProgram, softwareVersion } from "./observe/software.js";
+export {
+  findProgram,
+  isPythonPackage,
+  pythonFilesHash,
+  softwareVersion,
+  tooManyFiles,
+} from "./observe/software.js";
 export { UserFiles } from "./observe/user-files.js";
 export { isUsersVariable, variableState } from "./observe/variables.js";
 export { callAttachedPython } from "./python/attached-python.js";

@@ -108,6 +108,8 @@ export const observerLimits = Object.freeze({
   linksPerPath: 40,
   /** How much of an installed program is hashed. */
   programBytes: 2 ** 20,
+  /** A Python package is compared by its sources, where its version says too little, up to this many files. */
+  packageFiles: 100,
   /** The largest script of a child process that is searched for the names of variables. */
   scriptBytes: 2 ** 20,
   /** For how many sessions a thread remembers what it has recorded. */

@@ -49,7 +49,8 @@ export function pythonText(name: PythonTextName): string {
 }
 
 /** What a Python process of acme is for; `acme-python.py` has the program of each role. */
-export type PythonRole = "calls" | "check" | "dask-graphs" | "outline" | "scheduler-functions";
+export type PythonRole =
+  "calls" | "check" | "dask-graphs" | "outline" | "places" | "scheduler-functions";
 
 /** The arguments with which an interpreter starts such a process. */
 export const pythonArguments = (role: PythonRole): string[] => [

@@ -12,6 +12,7 @@ ROLES = {
     "check": ["checking.check"],
     "dask-graphs": ["helper", "materialize", "hollow", "importing.user_code"],
     "outline": ["indexing.outline"],
+    "places": ["importing.find_places"],
     "scheduler-functions": ["functions"],
 }
 

@@ -7,7 +7,7 @@ import { closeSync, openSync, readFileSync, readlinkSync, readSync, realpathSync
 import { basename, delimiter, dirname, join } from "node:path";
 import { statOf } from "@acme/runs/write";
 import { knownFolders } from "@acme/runtime/exemptions";
-import { isSameFile, namesInSync } from "@acme/runtime/files";
+import { entriesIn, isSameFile, namesInSync } from "@acme/runtime/files";
 import { addTo, orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
 
@@ -39,9 +39,31 @@ function stableNpmFolder(folder: string): string {
 
 const readText = (path: string): string => orElse(() => readFileSync(path, "utf8"), "");
 
+export const isPythonPackage = (path: string): boolean =>
+  /\/(?:site|dist)-packages$/.test(dirname(path));
+
+/** What `pythonFilesHash` returns for a package that it does not read. */
+export const tooManyFiles = "#large";
+
+/** Hashes the sources of a small Python package or a single module. Returns "" if there are none. */
+export function pythonFilesHash(path: string): string {
+  const names = [".py", ""];
+  for (const name of names) {
+    const entries = name.endsWith(".py") ? [] : orElse(() => entriesIn(path + name), []);
+    for (const entry of entries) {
+      const isFolder = entry.isDirectory() && entry.name !== "__pycache__";
+      if (isFolder || entry.name.endsWith(".py")) names.push(`${name}/${entry.name}`);
+    }
+    if (names.length > observerLimits.packageFiles) return tooManyFiles;
+  }
+  const texts = names.sort().map((name) => [name, readText(path + name)]);
+  if (texts.every(([, text]) => text === "")) return "";
+  return `#${hash("sha256", JSON.stringify(texts)).slice(0, 16)}`;
+}
+
 /** Returns a name and version such as `numpy 2.1.0`, a hash that starts with `#`, or "" if nothing is there. */
 export function softwareVersion(path: string): string {
-  if (/\/(?:site|dist)-packages$/.test(dirname(path))) return pythonVersion(path);
+  if (isPythonPackage(path)) return pythonVersion(path) || pythonFilesHash(path);
   const stats = statOf(path);
   if (stats === undefined) return "";
   if (stats.isFile()) return programHash(path, stats.size);

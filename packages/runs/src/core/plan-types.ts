@@ -3,6 +3,7 @@
 
 import type {
   Acceptance,
+  Dependency,
   FileGroup,
   RevisionRecord,
   Today,
@@ -58,6 +59,8 @@ export interface Evidence {
    * that program.
    */
   isProgramAsPlanned(name: string, revision: number): boolean;
+  /** Whether this entry names a Python that is now in another place, and otherwise the same. */
+  isOnlyMoved(entry: Dependency, revision: number): boolean;
   /** The last revision that an earlier release of acme planned, or -1 if there is none. */
   readonly earlierUntil: number;
   /** For a result of such an earlier release: whether all files that its call read were recorded. */

@@ -346,6 +346,8 @@ export class Verdicts {
       if (scripts.has(name) || (kind === "module" && edits?.code === undefined)) return undefined;
       if (kind === "module" && edits?.code) return outdated(edits.code);
       if (kind === "program" && isProgramAsPlanned(name, revision)) return undefined;
+      if (inquiry.isFullyObserved && this.#evidence.isOnlyMoved(one.before, revision))
+        return undefined;
       return observedChange(one, inquiry, this.#runFacts);
     };
     this.#addFindings(common, inquiry, rule);

@@ -22,6 +22,7 @@ import { detachLimits } from "../core/detach-limits.js";
 import { EarlierStageError } from "../errors/stage-errors.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import type { Foreground } from "../options/stage-options.js";
+import { parsedFiles } from "../rerun/configs.js";
 import { ignoreMatcher } from "../rerun/run-files.js";
 import { type RunName, readRecord, recordPath, writeRecord } from "../status/records.js";
 import { runKey, StageFinder } from "../status/stages/find-stages.js";
@@ -112,11 +113,12 @@ async function usedStages({ options, cwd = process.cwd() }: WaitingMap, own: Sto
   return stages;
 }
 
-/** What the arguments and `needs` of calls name, if not all that they opened was seen. */
+/** The config files that modules parse, and what arguments and `needs` name if not all reads were seen. */
 async function unobservedInputs(own: StoredRun, observations: Observations, cwd: string) {
-  const { revisions, table } = await FileRecord.read(own, cwd);
+  const record = await FileRecord.read(own, cwd);
+  const { revisions, table } = record;
   const hasGaps = observations.hasGaps() || [...revisions.values()].some(({ gap }) => gap);
-  return hasGaps ? table.entries().map(([path]) => path) : [];
+  return [...parsedFiles(record), ...(hasGaps ? table.entries().map(([path]) => path) : [])];
 }
 
 /** Whether all calls that were submitted to a growing map have ended. Its journal is written with a delay. */

@@ -27,6 +27,12 @@ const parsedMark = "/(parsed)";
 
 export const isParsedFile = (path: string): boolean => path.endsWith(parsedMark);
 
+/** The files that the modules of a run's last plan parse. */
+export const parsedFiles = ({ watched }: FileRecord): string[] =>
+  (watched?.sources ?? []).flatMap(([path]) =>
+    isParsedFile(path) ? path.slice(0, -parsedMark.length) : [],
+  );
+
 const filePrefix = "file ";
 export const argumentPrefix = "argument ";
 
@@ -55,10 +61,7 @@ export class MapConfigs {
       const bytes = Buffer.from(JSON.stringify(value));
       this.#today.set(name, { path: "", bytes, sha256: hash("sha256", bytes) });
     }
-    const stored = (record.watched?.sources ?? []).flatMap(([path]) =>
-      isParsedFile(path) ? path.slice(0, -parsedMark.length) : [],
-    );
-    const parsed = runsStoredModules(map) ? stored : (code.parsed ?? []);
+    const parsed = runsStoredModules(map) ? parsedFiles(record) : (code.parsed ?? []);
     // The program of a growing map may import a module again between two calls.
     for (const path of map.inputs.growing ? [] : parsed) this.stateOf(this.#nameOfFile(path));
     const present = [...this.#today].flatMap(([name, one]) => (one ? { name, one } : []));

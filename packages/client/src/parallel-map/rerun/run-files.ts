@@ -45,6 +45,7 @@ import { copiedGenerator } from "./copied-generators.js";
 import { linesAfterCalls } from "./ended-calls.js";
 import { arrayFacts, growthCheck } from "./list-facts.js";
 import { ModuleEdits } from "./module-edits.js";
+import { MovedPython } from "./moved-python.js";
 import { NamedFiles } from "./named-files.js";
 import { listNearby, nearbyRoots } from "./nearby-files.js";
 import { adoptedSettings } from "./pickled-map.js";
@@ -75,6 +76,8 @@ export interface RunFiles {
   readonly named: NamedFiles;
   readonly needed: NeededFiles;
   readonly settings: MapSettings;
+  /** The config files that the modules parse. */
+  readonly parsed: readonly string[];
   readonly evidence: Evidence;
   /** The file-related fields of the plan's `DesiredState`. */
   readonly ofMap: Pick<DesiredState, "groupsAt" | "missingProducts" | "shown">;
@@ -131,6 +134,7 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
     named,
     needed,
     settings,
+    parsed: request.configs.entries.flatMap(([, name]) => request.configs.fileOf(name) ?? []),
     evidence,
     ofMap,
     unrecorded: [...killed, ...unrecorded],
@@ -180,15 +184,10 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
   const storedModules = runsStoredModules(map) ? new Map(record.watched?.sources) : undefined;
   const observedSinceMs = record.watched?.observedSinceMs ?? Infinity;
   const { program = programState() } = map;
-  const today = lookAtToday({
-    survey,
-    record,
-    settings,
-    configs,
-    program,
-    storedModules,
-    runParts,
-  });
+  const { scripts } = code;
+  const movedPython = new MovedPython({ ...settings, map, record, observations, scripts });
+  const sources = { survey, record, settings, configs, program, storedModules, runParts };
+  const today = lookAtToday({ ...sources, movedPython });
   let nearby: { readonly listing: Listing | undefined } | undefined;
   let namedPaths: ReadonlySet<string> | undefined;
   return {
@@ -226,6 +225,7 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
     argumentsOf: argumentsByCall(map, request.calls),
     isProgramAsPlanned: (name, revision) =>
       isProgramAsPlanned(name, settings, record.revisions.get(revision)),
+    isOnlyMoved: movedPython.isOnlyMoved,
     settings: [...settings.entries, ...configs.entries],
     copiedGenerator: copiedGenerator(map, request.results),
     listing() {

@@ -3,9 +3,9 @@
 // names, the interpreter of a function, and search paths such as `PYTHONPATH`.
 
 import { hash } from "node:crypto";
-import { readFileSync, realpathSync } from "node:fs";
-import { basename, dirname, resolve } from "node:path";
-import { type CommandSpec, softwareVersion, templateText, variableState } from "@acme/calls";
+import { readFileSync } from "node:fs";
+import { resolve } from "node:path";
+import { type CommandSpec, templateText, variableState } from "@acme/calls";
 import { type Pointers, rerunLimits, stampOf, type ValueDependency } from "@acme/runs";
 import { orElse } from "@acme/runtime/values";
 import { commandSpec } from "../../command/command.js";
@@ -16,6 +16,7 @@ import { hasStreams } from "./copied-generators.js";
 import { detectLanguage, readScriptText } from "./follow-scripts.js";
 import type { ScriptText } from "./mentioned-files.js";
 import { moduleConfigs } from "./module-configs.js";
+import { describePython } from "./moved-python.js";
 import { pointerVariables } from "./pointer-variables.js";
 import { withoutComments } from "./script-languages.js";
 import { scriptVariables } from "./script-variables.js";
@@ -110,17 +111,6 @@ function namedSettings(
     ],
     searchPath: hasOwnPath ? undefined : ownPath,
   };
-}
-
-/** Virtual environments link to the same binary, so the folder tells them apart, and the binary the versions. */
-function describePython(executable: string, cwd: string): string {
-  const binary = orElse(() => realpathSync(executable), executable);
-  const folder = orElse(() => realpathSync(dirname(executable)), dirname(executable));
-  // The distribution's updates of its own Python do not count.
-  const build = binary.startsWith("/usr/bin/")
-    ? ""
-    : ` ${softwareVersion(binary).replace(/^#\d+ (.{6}).*/, "(build $1)")}`;
-  return `${basename(binary)}${build} in ${displayPath(folder, cwd)}`;
 }
 
 function commandTexts(

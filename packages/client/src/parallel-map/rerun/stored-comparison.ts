@@ -23,6 +23,7 @@ import { getPythonInfo, modulesByTarget, sourceFile } from "../../python/python-
 import { makeInputs } from "../inputs/inputs.js";
 import { earlierOptions } from "../options/earlier-options.js";
 import { type Comparison, compareRun } from "./compare-run.js";
+import { parsedFiles } from "./configs.js";
 import { restoreInputs } from "./restore-run.js";
 import { identifyScript } from "./script-identity.js";
 import {
@@ -127,7 +128,8 @@ function withScriptOnDisk(command: CommandSpec): CommandSpec {
  */
 async function recallModules(fn: AnyFunction, storedRun: StoredRun, cwd: string): Promise<void> {
   const { code, place } = storedRun.run;
-  const { codes, table } = await FileRecord.read(storedRun, cwd);
+  const record = await FileRecord.read(storedRun, cwd);
+  const { codes, table } = record;
   const all = codes.get(code.at(-1)?.sha256 ?? "")?.modules.map(([path]) => path) ?? [];
   const present = all.filter((path) => existsSync(path));
   if (place !== undefined && !existsSync(place.cwd) && all.length > 0 && present.length === 0)
@@ -135,8 +137,11 @@ async function recallModules(fn: AnyFunction, storedRun: StoredRun, cwd: string)
   const target = getPythonInfo(fn)?.target;
   if (target === undefined) return;
   const scripts = present.filter((path) => path !== sourceFile(target) && table.latest(path));
-  modulesByTarget.set(
-    target,
-    scripts.map((path) => ({ path, isNeighbour: true })),
-  );
+  const modules = scripts.map((path) => ({ path, isNeighbour: true }));
+  // The record of a copied project also has the paths of the original.
+  const isOriginal = (path: string) => (moveBetween(place?.cwd, cwd)?.(path) ?? path) !== path;
+  modulesByTarget.set(target, {
+    modules,
+    parsed: parsedFiles(record).filter((one) => !isOriginal(one)),
+  });
 }

@@ -16,6 +16,7 @@ import { tryLstat } from "@acme/runtime/files";
 import { getOrInsert } from "@acme/runtime/values";
 import { contextStates, type ProgramState } from "../options/program-state.js";
 import type { MapConfigs } from "./configs.js";
+import type { MovedPython } from "./moved-python.js";
 import type { MapSettings } from "./settings.js";
 
 interface TodaySources {
@@ -24,6 +25,7 @@ interface TodaySources {
   readonly settings: MapSettings;
   readonly configs: MapConfigs;
   readonly program: ProgramState;
+  readonly movedPython: MovedPython;
   /** The hashes of the stored modules, if calls run those and not the files. */
   readonly storedModules: ReadonlyMap<string, string> | undefined;
   /** The states of what calls have read of other runs. */
@@ -59,11 +61,15 @@ export function lookAtToday(sources: TodaySources): Today {
   const settingOf = (kind: string, name: string) =>
     settings.entries.find((entry) => entry[0] === kind && entry[1] === name)?.[2];
   const readValue: Today["value"] = (kind, name) => {
+    const moved = kind === "software" ? sources.movedPython.softwareState(name) : undefined;
+    if (moved !== undefined) return moved;
     if (settings.isUnknown && isOfProgram(kind, name)) return undefined;
     if (kind === "variable") return variableState(name, program.variables);
     if (kind === "setting") return settings.ofSomeCalls && (settings.ofSomeCalls[name] ?? "");
     if (kind === "pointer") return settingOf(kind, name) ?? "";
     if (kind === "context") return contextStates(program).get(name) ?? settingOf(kind, name);
+    // A view takes the variables and arguments as they were stored.
+    if (settings.isUnknown && kind === "entries" && !sources.configs.fileOf(name)) return undefined;
     if (kind === "entries") return sources.configs.stateOf(name);
     if (kind === "streams") return "own";
     if (kind === "result") return runParts.get(name);

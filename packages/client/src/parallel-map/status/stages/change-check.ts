@@ -149,13 +149,16 @@ export class ChangeCheck {
 
   async #inherited(
     own: StoredRun,
-    { evidence, ofMap }: RunFiles,
+    { evidence, ofMap, parsed }: RunFiles,
     calls: readonly { readonly id: number; readonly at: number; readonly revision: number }[],
   ): Promise<Inheritance> {
     const { observations, cwd, isIgnored } = evidence;
     const lists = [...listsIn(observations)];
-    const declared = (at: number) =>
-      ofMap.groupsAt(at).filter(({ kind }) => kind === "named" || kind === "needed");
+    const configs = { files: parsed };
+    const declared = (at: number) => [
+      configs,
+      ...ofMap.groupsAt(at).filter(({ kind }) => kind === "named" || kind === "needed"),
+    ];
     const groups = new Set(calls.flatMap(({ at }) => declared(at)));
     const all = [...lists.flatMap(inputsIn), ...[...groups].flatMap(({ files }) => files)];
     const inputs = [...new Set(all)].filter(
