@@ -106,7 +106,7 @@ itInSoak("hints include --name if a folder holds runs of two functions", async (
   const changed = ["--name", "picky", "--function", "analysis.ts#picky"];
   const { stderr } = await acme("resume", "two", ...changed, "-w", "1");
   expect(stderr).toContain(`${join(cwd, "two")} holds 3 results of another version`);
-  expect(stderr).toContain("Give --accept-new-code to keep them");
+  expect(stderr).toMatch(/to keep (?:it|them): .* accept /);
 });
 
 test("maps a program over lines of a file", async () => {

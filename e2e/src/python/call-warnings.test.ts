@@ -97,6 +97,7 @@ it("shows the same warnings and causes in the map, the log, the summary and the 
   const line = /2 of 6 calls warned: RuntimeWarning \(calls 1, 4\); .* log \S*out 1/;
   const chain = /KeyError: 'weight'.*direct cause.*RuntimeError: no model/s;
   expect(stderr).toMatch(line);
+  expect(stderr).toContain('the first says "no convergence"');
   expect(stderr).toMatch(chain);
   expect(stderr).toContain("call 4, f(exact=True, subject=4)");
   expect(await acme(project, "results", "out")).toMatch(line);
@@ -126,7 +127,7 @@ itInSoak(
       project.acme(["map", "study.py#f", "--input", range, "--pack", "-o", "out", ...more]);
     expect((await map("0:3000")).stderr).toContain("1000 of 3000 calls warned");
     expect(await acme(project, "log", "out", "2998")).toContain("no convergence");
-    const line = "998 of 2994 calls warned: RuntimeWarning (call 10 at results[1], ";
+    const line = "998 of 2994 calls warned: RuntimeWarning (calls 10, ";
     expect((await map("9:3003", "--update")).stderr).toContain(line);
     expect(await acme(project, "results", "out", "--tidy")).toContain(line);
   },

@@ -174,7 +174,7 @@ describe("the wheel", { timeout: installingMs }, () => {
       const { stdout } = await acme[second](["results", "out", "--table"]);
       expect(stdout).toMatch(/^0,1,2,done.*\n1,2,4,done.*\n2,3,6,done/m);
       const update = await acme[second](["resume", "out", "--update"]);
-      expect(update.stderr).toContain("3 kept, 0 new, 0 outdated");
+      expect(update.stderr).toContain("all 3 results already exist");
     });
   });
 });

@@ -142,10 +142,10 @@ itInSoak("reports that a list has only grown, unless something else has changed 
   await submit();
   write("list", "a\nb\nc\n");
   expect((await submit("--array=3")).stderr).toMatch(
-    /may be outdated: list has only grown.*--accept-changes.*--redo doubtful/,
+    /may be outdated: list has only grown.* redo .* accept /s,
   );
   write("unit", "s\n");
-  expect((await submit("--array=3")).stderr).toMatch(/are outdated.*--update.*--accept-changes/);
+  expect((await submit("--array=3")).stderr).toMatch(/are outdated.* accept .*--update/s);
   write("unit", "m\n");
   env.RATE = "2";
   const { stderr } = await submit("--array=3");

@@ -34,7 +34,7 @@ it.for(firstInCi(1, picks))(
     expect(project.takeCalls()).toEqual(["1b", "2c"]);
     setSamples("b", "c", "d");
     expect(await project.fails("sbatch", "--update", "job.sh")).toMatch(
-      /indices 1-2 may be outdated: .*has only grown.*--accept-changes/,
+      /indices 1-2 may be outdated: .*has only grown.* accept /s,
     );
     await project.succeeds("sbatch", "--update", "--accept-changes", "job.sh");
     expect(project.takeCalls()).toEqual(["3d"]);

@@ -34,7 +34,7 @@ test("differences are named and refused; --dry-run shows the plan, --update carr
   expect(await project.succeeds(...mapOf("a.dat,b.dat"))).toContain("all 2 results already exist");
   project.write({ "b.dat": "7" });
   expect(await project.fails(...mapOf("c.dat,b.dat,a.dat"))).toMatch(
-    /1 new input \(2 calls then, 3 now\); b\.dat changed: call 1\. Give --update /,
+    /1 new input \(2 calls then, 3 now\); b\.dat changed: call 1 \(b\.dat\)\. Give --update /,
   );
   expect(await project.plan(...mapOf("c.dat,b.dat,a.dat"))).toMatchObject({
     kept: 1,
@@ -65,7 +65,7 @@ test("an edited script is a new version, whose results are marked apart from old
   const project = new Project({ "a.dat": "1", "fit.sh": `set -e; test -e $1; ${script(10)}` });
   await project.fails(...mapOf("a.dat,b.dat"));
   project.write({ "b.dat": "2", "fit.sh": script(100) });
-  expect(await project.fails("resume", "out")).toMatch(/\(fit\.sh changed\).* --accept-new-code/);
+  expect(await project.fails("resume", "out")).toMatch(/\(fit\.sh changed\).* accept out/s);
   await project.succeeds("resume", "out", "--accept-new-code");
   const { results, versions } = await readContainer(project.path("out/sh.h5"));
   expect([results.flat(), new Set(versions).size]).toEqual([[10, 200], 2]);
@@ -172,7 +172,7 @@ test("checks --needs before any call starts, and --makes after each call", async
   project.write({ "data/a/2": "more" });
   rmSync(project.path("b.sum"));
   expect(await project.fails(...words)).toContain(
-    "data/a/2 is new: call 0; b.sum is missing: call 1",
+    "data/a/2 is new: call 0 (a); b.sum is missing: call 1",
   );
   await project.succeeds("resume", "out", "--update");
   expect(project.takeCalls()).toEqual(["a", "b"]);
@@ -219,7 +219,7 @@ itInSoak("notices an edit of a script that sh -c runs, also during the run", asy
   const project = new Project({ ...data, "fit.sh": `${script(10)}; echo "# edited" >> fit.sh` });
   const words = ["map", "--command", "sh -c 'sh fit.sh {0}'", "-i", "a.dat", "-o", "out"];
   expect(await project.succeeds(...words)).toContain("fit.sh changed while calls ran: results may");
-  expect(await project.fails(...words)).toMatch(/\(fit\.sh changed\).* --accept-new-code/);
+  expect(await project.fails(...words)).toMatch(/\(fit\.sh changed\).* accept out/s);
   await project.succeeds(...words, "--accept-new-code");
   project.cwd = project.root;
   expect(await project.fails(...words.with(-1, "study/out"))).toContain("its directory changed");

@@ -109,6 +109,12 @@ const actions: Actions = {
     print(`acme: the run ${state} and has no jobs; ${progressText}\n`);
   },
 
+  async answer(answer, folderOrScript, { name }) {
+    await registerBatchSystems();
+    const { answerStop } = await import("@acme/client");
+    print(`acme: ${await answerStop(await resolveRunFolder(folderOrScript), answer, { name })}\n`);
+  },
+
   async log(folder, call, flags) {
     await registerBatchSystems();
     const { logCommand } = await import("./call-commands.js");
@@ -209,7 +215,8 @@ async function main(): Promise<void> {
 
 /** The user of `acme sbatch` may not know that there is a run folder to name. */
 async function printHiddenRunsHint(): Promise<void> {
-  if (!["results", "cancel", "log", "debug"].includes(process.argv[2] ?? "")) return;
+  if (!["results", "accept", "redo", "cancel", "log", "debug"].includes(process.argv[2] ?? ""))
+    return;
   const text = await (await import("./sbatch/run-folders.js")).hiddenRunsText();
   if (text !== undefined) print(`acme: ${text}\n`);
 }

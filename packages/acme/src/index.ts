@@ -141,6 +141,7 @@ export {
   NoClusterError,
   NoResultError,
   NoRunError,
+  NoStopError,
   type OnError,
   type One,
   OtherUsersRunError,

@@ -14,6 +14,7 @@ const clusterArgHelp =
 
 /** What each command does. */
 export interface Actions extends MapActions, SbatchActions, CallActions, SparkActions {
+  answer(answer: "accept" | "redo", folder: string, options: { name?: string }): Promise<void>;
   runs(options: { json?: boolean; all?: boolean }): Promise<void>;
   serve(options: { fd?: number; lines?: number }): Promise<void>;
   env(name: string): Promise<void>;
@@ -37,6 +38,7 @@ export function createProgram(actions: Actions, version: string): Command {
     .exitOverride();
   addMapCommands(acme, actions);
   addSbatchCommand(acme, actions);
+  addAnswerCommands(acme, actions);
   addCallCommands(acme, actions);
   acme
     .command("runs")
@@ -87,7 +89,7 @@ export function createProgram(actions: Actions, version: string): Command {
 }
 
 const commandGroups = {
-  "Compute:": ["map", "sbatch", "resume", "cancel"],
+  "Compute:": ["map", "sbatch", "resume", "accept", "redo", "cancel"],
   "See results and find errors:": ["results", "log", "debug", "runs"],
   "Watch and share running clusters:": ["env", "list", "status", "top", "connect", "jobs"],
 };
@@ -100,6 +102,20 @@ function groupCommands(acme: Command): void {
     command.helpGroup(title);
   }
   acme.commandsGroup(fallbackTitle).helpCommand(true);
+}
+
+function addAnswerCommands(acme: Command, actions: Actions): void {
+  for (const [answer, description] of [
+    ["accept", "keep the results that the last stop named, for just those changes"],
+    ["redo", "mark the results that the last stop named for computing"],
+  ] as const) {
+    acme
+      .command(answer)
+      .description(description)
+      .argument("<folder>", "run folder, or the script of acme sbatch")
+      .option("--name <function>", "select a run by function name, if the folder holds several")
+      .action((folder: string, options) => actions.answer(answer, folder, options));
+  }
 }
 
 function addJobs(acme: Command, actions: Actions): void {

@@ -6,6 +6,7 @@ import { basename } from "node:path";
 import {
   consolidate,
   describeRun,
+  leftOutNote,
   previewRun,
   pythonText,
   type RunDescription,
@@ -25,6 +26,7 @@ import {
   formatClock,
   indicesName,
   pluralize,
+  secondsText,
   shellQuote,
   shortenEnd,
 } from "@acme/runtime/text";
@@ -141,7 +143,7 @@ function firstRowsText(preview: RunPreview): string {
   const { run, rows, resultColumns } = preview;
   if (rows.length === 0 || resultColumns.length === 0) return "";
   const width = process.stderr.columns || commandLimits.summaryColumns;
-  const { lines, hidden } = alignedRows(preview, rows, { width });
+  const { lines, hidden } = alignedRows(preview, rows, { width, isFromPython: run.fromPython });
   const omittedTexts = [
     ...(run.done > rows.length ? [pluralize(run.done - rows.length, "more result")] : []),
     ...(hidden.length > 0 ? [pluralize(hidden.length, "more column")] : []),
@@ -284,12 +286,6 @@ function startRows({ continued, fromPython }: RunDescription): [string, string][
   return lines.map((line, at) => [at === 0 ? "continued" : "", line]);
 }
 
-function secondsText(seconds: number): string {
-  const [minutes, rest] = [Math.floor(Math.round(seconds) / 60), Math.round(seconds) % 60];
-  if (minutes >= 60) return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
-  return minutes > 0 ? `${minutes} min ${rest} s` : `${Number(seconds.toPrecision(2))} s`;
-}
-
 function shortText(value: unknown, fromPython = false): string {
   const stringify = fromPython ? pythonText : JSON.stringify;
   const { inputChars } = commandLimits;
@@ -381,7 +377,7 @@ function separateFilesText(
 ): string {
   if (fields?.leftOut.length) {
     const missingFields = fields.leftOutText ?? `${namesText(fields.leftOut)} of the results`;
-    return `the container lacks ${missingFields}: readResults() reads all from the folder\n`;
+    return `${leftOutNote("readResults()", missingFields)}\n`;
   }
   if (notHdf5 === 0 || fields !== null) return "";
   const hint =

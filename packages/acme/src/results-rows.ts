@@ -29,7 +29,11 @@ export async function printRows(
   }
   const rows = await results.rows({ sort, head });
   const width = process.stdout.columns || Number(process.env.COLUMNS) || Number.POSITIVE_INFINITY;
-  const { lines, hidden } = alignedRows(results, rows, { sort, width });
+  const { lines, hidden } = alignedRows(results, rows, {
+    sort,
+    width,
+    isFromPython: results.isFromPython,
+  });
   await print(lines.map((line) => `${line}\n`));
   if (hidden.length > 0)
     warn(
@@ -54,13 +58,19 @@ async function print(texts: AsyncIterable<string> | Iterable<string>): Promise<v
 
 interface Column {
   readonly name: string;
-  /** The column name, followed by the values. */
+  /** The heading, followed by the values. */
   readonly cells: readonly string[];
   readonly isNumeric: boolean;
   width: number;
 }
 
 const gap = "  ";
+
+interface RowLayout {
+  readonly sort?: string | undefined;
+  readonly width: number;
+  readonly isFromPython?: boolean | undefined;
+}
 
 /** Lays out rows as aligned lines, and returns them with the names of the columns that did not fit. */
 export function alignedRows(
@@ -70,7 +80,7 @@ export function alignedRows(
     resultColumns,
   }: Pick<RunResults, "columns" | "inputColumns" | "resultColumns">,
   rows: readonly Row[],
-  { sort = "", width }: { readonly sort?: string | undefined; readonly width: number },
+  { sort = "", width, isFromPython }: RowLayout,
 ): { lines: string[]; hidden: string[] } {
   const sortColumn = allColumns.includes(sort) ? sort : sort.slice(1);
   const hasNonDoneRows = rows.some(({ status }) => status !== "done");
@@ -83,9 +93,12 @@ export function alignedRows(
     ...[...inputColumns.filter(varies), ...resultColumns, ...inputColumns],
     ...["seconds", ...(hasNonDoneRows ? ["error"] : [])],
   ];
+  // In Python's data frame, `call` is the position, and `task_id` the number.
+  const position = allColumns.findLast((name) => /^(?:acme_)*position/.test(name)) ?? "call";
+  const hasTaskIds = isFromPython && rows.some((row) => row.call !== row[position]);
   const columns = [...new Set(rankedNames)]
     .filter((name) => allColumns.includes(name))
-    .map((name) => buildColumn(name, rows));
+    .map((name) => buildColumn(name, rows, hasTaskIds && name === "call" ? "task_id" : name));
   const visibleColumns = fitColumns(columns, width).sort(
     (a, b) => displayOrder(a.name) - displayOrder(b.name),
   );
@@ -111,10 +124,10 @@ function cellText(value: unknown): string {
   return escapeControlChars(text.trim());
 }
 
-function buildColumn(name: string, rows: readonly Row[]): Column {
+function buildColumn(name: string, rows: readonly Row[], heading: string): Column {
   const values = rows.map((row) => row[name] ?? null);
   const chars = name === "error" ? commandLimits.errorChars : commandLimits.inputChars;
-  const cells = [name, ...values].map((value) => shortenMiddle(cellText(value), chars));
+  const cells = [heading, ...values].map((value) => shortenMiddle(cellText(value), chars));
   const isNumeric = values.every((value) => value === null || numberIn(value) !== undefined);
   return {
     name,

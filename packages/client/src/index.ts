@@ -135,6 +135,7 @@ export {
 } from "./parallel-map/control/submission-outcome.js";
 export {
   AmbiguityError,
+  answerStop,
   arrangeStep,
   type CallArguments,
   type CallDetails,
@@ -192,6 +193,7 @@ export {
   type ListedRun,
   type ListRunsOptions,
   type LiveRun,
+  leftOutNote,
   linspace,
   listRunJobs,
   listRuns,
@@ -207,6 +209,7 @@ export {
   mapLimits,
   NoResultError,
   NoRunError,
+  NoStopError,
   type ObjectsFolder,
   type OnError,
   type One,
@@ -285,7 +288,6 @@ export {
 export { columnUses, usesColumn } from "./parallel-map/inputs/used-columns.js";
 export { readBatchScript } from "./parallel-map/rerun/batch-script-files.js";
 export type { ScriptText } from "./parallel-map/rerun/mentioned-files.js";
-export { doubtAdvice } from "./parallel-map/rerun/refusal.js";
 export { identifyScript } from "./parallel-map/rerun/script-identity.js";
 export { scriptVariables } from "./parallel-map/rerun/script-variables.js";
 export type { WaitingSubmission } from "./parallel-map/status/waiting-submissions.js";

@@ -64,7 +64,14 @@ export {
 export { Observations } from "./core/observations.js";
 export { type ObservedLine, type Output, wholeRun } from "./core/observed-lines.js";
 export { countsUnder, plan } from "./core/plan.js";
-export { countCalls, firstOf, numberedCalls, planText, reasonTexts } from "./core/plan-text.js";
+export {
+  callsFor,
+  countCalls,
+  firstOf,
+  numberedCalls,
+  planText,
+  reasonTexts,
+} from "./core/plan-text.js";
 export type {
   ArrayFacts,
   CallNamer,
@@ -151,6 +158,7 @@ export {
   holdsSeveral,
   nameText,
   type RunTarget,
+  reopenRun,
   runNamesIn,
   type WhichRun,
 } from "./records/find-run.js";
@@ -237,6 +245,13 @@ export {
 } from "./records/run-paths.js";
 export { isLink, refuseLinks } from "./records/run-trust.js";
 export {
+  type Answer,
+  callsOfStop,
+  readStops,
+  type Stop,
+  writeStops,
+} from "./records/stops.js";
+export {
   type EncodedInputs,
   encodeInputs,
   givenArguments,
@@ -267,6 +282,7 @@ export {
 } from "./table/call-columns.js";
 export { logReader } from "./table/call-logs.js";
 export { columnNames } from "./table/column-names.js";
+export { createInputFields } from "./table/input-columns.js";
 export { type NumericArray, numericArrays } from "./table/numeric-arrays.js";
 export { type OpenTable, openTable } from "./table/open-table.js";
 export { PythonValues, type ResultForPython } from "./table/python-values.js";

@@ -130,12 +130,18 @@ class Display:
 
     def _draw_as_text(self) -> None:
         self._has_final_line = self._is_final()
-        if self._on_terminal:
+        if self._is_all_stored():
+            # The map's summary says so. This only erases an earlier bar.
+            self._write("")
+        elif self._on_terminal:
             bar = "#" * int(self._share() * BAR_WIDTH)
             self._write(f"|{bar:{BAR_WIDTH}}| {self._counts()}" + "\n" * self._has_final_line)
         elif self._has_final_line or time.monotonic() > self._last_line + LINE_SECONDS:
             self._last_line = time.monotonic()
             self._write(f"acme: {self._counts()}\n")
+
+    def _is_all_stored(self) -> bool:
+        return 0 < self.progress.get("resumed", 0) == self.progress["total"]
 
     def _is_final(self) -> bool:
         return self._has_ended or self._share() == 1
@@ -202,6 +208,9 @@ class SeriesDisplay(Display):
             for key in self._totals:
                 self._totals[key] += now[key] - before.get(key, 0)
             self.update({**now, **self._totals})
+
+    def _is_all_stored(self) -> bool:
+        return False
 
     def _is_final(self) -> bool:
         return self._has_ended

@@ -73,7 +73,7 @@ class Runs(unittest.TestCase):
         write("code/run.py", "# A comment.\n" + SCRIPT)
         self.assert_prints(script(), "[11.0, 21.0]", "all 2 results already exist")
         write("data/b.txt", "30")
-        self.assert_prints(script(), "", r"data/b.txt changed: call 1.*update=True")
+        self.assert_prints(script(), "", r"data/b.txt changed: call 1 .*update=True")
         self.assert_prints(script("update"), "[11.0, 301.0]", "1 kept, 0 new, 1 outdated")
         write("code/lab.py", "def scale(x):\n    return 100 * x\n")
         self.assert_prints(script(), "", r"code/lab.py changed.*update=True")
@@ -84,6 +84,18 @@ class Runs(unittest.TestCase):
         self.assertEqual(len(os.listdir(objects)), 4)
         self.assertEqual(acme("results", "out", "--tidy").returncode, 0)
         self.assertEqual(sorted(one.suffix for one in objects.iterdir()), [".bin", ".zip"])
+
+    def test_a_stop_is_answered_in_a_terminal(self):
+        script()
+        write("code/lab.py", "def scale(x):\n    return 100 * x\n")
+        self.assert_prints(script(), "", r"(?s)lab.py.* 2 calls took .* redo /.* accept /")
+        folder = next(pathlib.Path().glob("*/.acme")).parent
+        self.assertEqual(acme("accept", folder).returncode, 0)
+        self.assert_prints(script("update"), "[11.0, 21.0]", r"\Aacme: all 2 results .*\n\Z")
+        write("data/b.txt", "30")
+        self.assert_prints(script(), "", r"call 1 \(subject=b\)")
+        self.assertEqual(acme("redo", folder).returncode, 0)
+        self.assert_prints(script(), "[11.0, 3001.0]")
 
     def test_a_map_that_cannot_write_its_pickles_releases_the_run(self):
         pmap = ParallelMap(lambda x: x, [1], output_dir="out", local=True, n_workers=1)

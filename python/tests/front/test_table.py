@@ -25,6 +25,7 @@ from acme_js._arguments import Calls
 from acme_js._fingerprints._fingerprint import Fingerprints
 from acme_js._node import acme_command
 from acme_js._pickling._labels import describe_arguments
+from acme_js._results._table import frame_of
 
 cloudpickle.register_pickle_by_value(sys.modules[__name__])
 
@@ -53,6 +54,11 @@ def labels(values):
 
 
 class Labels(unittest.TestCase):
+    def test_constant_inputs_follow_the_results(self):
+        rows = [{"call": at, "rate": 2, "x": x, "loss": 0.5} for at, x in enumerate([1, 1.0])]
+        frame = frame_of(rows, ["call", "rate", "x", "loss", "status"], ["rate", "x"])
+        self.assertEqual(list(frame), ["call", "x", "loss", "rate", "status"])
+
     def test_they_say_how_objects_differ(self):
         values = [np.mean, functools.partial(round, ndigits=1), Model(1), Model(2), lambda v: -v]
         values += [np.arange(2), np.ones(2), np.ones(3)]

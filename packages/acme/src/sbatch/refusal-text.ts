@@ -1,6 +1,6 @@
 // Explains why `acme sbatch` refuses to repeat a run with outdated results, with the advice that fits the change.
 // `refusalText` is for results that are certainly outdated, and `doubtText` for those that only may be.
-import { doubtAdvice, type UpdatePlan } from "@acme/client";
+import type { UpdatePlan } from "@acme/client";
 import { indicesName } from "@acme/runtime/text";
 import { sbatchLimits } from "../limits.js";
 import type { IndexState } from "./index-plan.js";
@@ -12,40 +12,44 @@ function indicesOf(changes: UpdatePlan["outdated"], states: IndexIds): string {
   return indicesName(states.flatMap(({ id, index }) => (ids.has(id) ? index : [])));
 }
 
-export function doubtText(
-  { doubtful, gaps = [], hasGrownList }: UpdatePlan,
-  states: IndexIds,
-): string {
-  const reasons = doubtful.slice(0, sbatchLimits.maxListedReasons).map(({ reason }) => reason);
-  const advice = hasGrownList
-    ? "If each of them still uses the same items, and not their number, add --accept-changes before the " +
-      "script's name to keep them. Otherwise add --redo doubtful."
-    : doubtAdvice({ options: { advice: "sbatch" } }, gaps);
+/** @param advice - how to answer */
+export function doubtText({ doubtful }: UpdatePlan, states: IndexIds, advice: string): string {
   return (
     `nothing was submitted, because the results of ${indicesOf(doubtful, states)} may be outdated: ` +
-    `${reasons.join("; ")}. ${advice}`
+    `${reasonsText(doubtful)}. ${advice}`
   );
 }
 
-/** @param blockingChanges - the outdated results that the command does not ask to compute again */
-export function refusalText(blockingChanges: UpdatePlan["outdated"], states: IndexIds): string {
-  const indices = indicesOf(blockingChanges, states);
-  const prefix = "Before the script's name, add";
-  const reasons = blockingChanges.map(({ reason }) => reason);
-  const head =
-    `nothing was submitted, because the results of ${indices} are outdated: ` +
-    `${reasons.slice(0, sbatchLimits.maxListedReasons).join("; ")}.`;
-  if (reasons.every((reason) => reason.startsWith("the variable "))) {
-    return (
-      `${head} ${prefix} --update to compute them again, another --output-dir to keep both, or --accept-changes ` +
-      "if the value makes no difference"
-    );
-  }
+const reasonsText = (changes: UpdatePlan["outdated"]): string =>
+  changes
+    .slice(0, sbatchLimits.maxListedReasons)
+    .map(({ reason }) => reason)
+    .join("; ");
+
+/** For the outdated results that the command does not ask to compute again. */
+export function refusalText(
+  { blocking = [], doubtful }: UpdatePlan,
+  states: IndexIds,
+  advice: string,
+): string {
+  const doubts =
+    doubtful.length === 0
+      ? ""
+      : `Those of ${indicesOf(doubtful, states)} may be: ${reasonsText(doubtful)}. `;
+  const condition = blocking.every(({ reason }) => reason.startsWith("the variable "))
+    ? "Keep them only if the value makes no difference; another --output-dir keeps both."
+    : "Keep them only if every index still means the same (not so after an inserted line).";
   return (
-    `${head} ${prefix} --update to compute them again. If every index still means the same (not so after an ` +
-    "inserted line), keep them with --accept-changes"
+    `nothing was submitted, because the results of ${indicesOf(blocking, states)} are outdated: ` +
+    `${reasonsText(blocking)}. ${doubts}${advice}\n${condition} --update before the script's name ` +
+    "computes what is outdated without asking."
   );
 }
+
+/** A run in progress takes no answers, so the command has to carry its own. */
+export const grownWhileRunningAdvice =
+  "If each of them still uses the same items, and not their number, add --accept-changes before the " +
+  "script's name to keep them. Otherwise add --redo doubtful.";
 
 /** For a command that waits for the run, whose running calls may themselves have caused the changes. */
 export const deferredRefusalText = (reasons: readonly string[]): string =>

@@ -42,7 +42,12 @@ import {
   type SubmittedWork,
   submitOutcomeJob,
 } from "./outcome-job.js";
-import { deferredRefusalText, doubtText, refusalText } from "./refusal-text.js";
+import {
+  deferredRefusalText,
+  doubtText,
+  grownWhileRunningAdvice,
+  refusalText,
+} from "./refusal-text.js";
 import { hasSeveralClusters, localOptions, slurmOptions } from "./resources.js";
 import { shortestName } from "./run-folders.js";
 import {
@@ -221,11 +226,15 @@ class SbatchCommand {
   }
 
   /** Returns the error for outdated or doubtful results about which the user has not decided, if there are any. */
-  #findRefusal(plan: UpdatePlan | undefined, states: readonly IndexState[]) {
+  #findRefusal(plan: UpdatePlan | undefined, states: readonly IndexState[], advice?: string) {
     const { blocking = [], doubtful = [] } = plan ?? {};
     const reasons = [...blocking, ...doubtful].map(({ reason }) => reason);
     if (plan === undefined || reasons.length === 0) return undefined;
-    const text = blocking.length === 0 ? doubtText(plan, states) : refusalText(blocking, states);
+    const text = (blocking.length === 0 ? doubtText : refusalText)(
+      plan,
+      states,
+      advice ?? plan.stop?.answersText() ?? "",
+    );
     return {
       error: new ScriptChangedError(this.#folder, reasons, text),
       reasons,
@@ -263,7 +272,10 @@ class SbatchCommand {
       return undefined;
     }
     const refusal = this.#findRefusal(plan, states);
-    if (refusal !== undefined) throw refusal.error;
+    if (refusal !== undefined) {
+      await plan?.stop?.record();
+      throw refusal.error;
+    }
     const isComplete = states.every(({ action }) => action !== "computed");
     const mailJob = local || isComplete ? undefined : await this.#mailJob();
     const thenCommand =
@@ -332,7 +344,7 @@ class SbatchCommand {
       isOnly: true,
       redo,
     });
-    const refusal = this.#findRefusal(plan, states);
+    const refusal = this.#findRefusal(plan, states, grownWhileRunningAdvice);
     // Other changes may be the output of running calls, so they are judged when the run has ended.
     if (refusal?.hasOnlyGrown) throw refusal.error;
     if (refusal !== undefined) print(`WARNING: ${deferredRefusalText(refusal.reasons)}`);

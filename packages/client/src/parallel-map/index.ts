@@ -40,6 +40,7 @@ export {
   type WhichRun,
 } from "@acme/runs";
 export { arrangeStep, undoMoves, versionOfMap } from "./block/arrange-step.js";
+export { answerStop } from "./control/answer-stop.js";
 export { type CleanupOptions, type CleanupReport, cleanup } from "./control/cleanup.js";
 export { cancelRun, waitForRun } from "./control/end-run.js";
 export { consolidate, tidy, updateContainer } from "./control/upkeep.js";
@@ -62,6 +63,7 @@ export {
   InputsChangedError,
   MapError,
   type MapFailure,
+  NoStopError,
   OtherUsersRunError,
   RepeatedDrawsError,
   RunDetachedError,
@@ -88,6 +90,7 @@ export type {
 export type { PerCallOptions, WithPerCall } from "./options/per-call-options.js";
 export type { EarlierStage } from "./options/stage-options.js";
 export { ParallelMap, type ResumeRunOptions } from "./parallel-map.js";
+export { leftOutNote } from "./report/advice.js";
 export type { FailureRecord } from "./report/failure-text.js";
 export type { MapReport } from "./report/run-report.js";
 export type { ChangedCalls, UpdatePlan } from "./rerun/plan-report.js";

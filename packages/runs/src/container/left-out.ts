@@ -2,6 +2,7 @@
 // files. This file tells readers where to find them: `leftOutGroup` as a table in the container, `leftOutText` as a
 // message.
 import { dataset, type GroupNode, group } from "@acme/hdf5";
+import { pluralize } from "@acme/runtime/text";
 import { type CallList, taskIdAt } from "../core/match-calls.js";
 import { firstOf } from "../core/plan-text.js";
 import { toFixedWidth } from "../files/stacked-arrays.js";
@@ -41,7 +42,10 @@ export function leftOutText(leftOut: LeftOut, { calls, folder }: Place): string 
     const ids = Array.from(files.keys(), (at) => String(taskIdAt(calls, at)));
     const names = new Set(files.values());
     const [first] = names;
-    const owners = `${ids.length === 1 ? "call" : "calls"} ${firstOf(ids, ", ", fileNamesShown)}`;
+    // A reader in Python would take the number of a call that has moved for a position.
+    const owners = [...files.keys()].every((at) => taskIdAt(calls, at) === at)
+      ? `${ids.length === 1 ? "call" : "calls"} ${firstOf(ids, ", ", fileNamesShown)}`
+      : pluralize(ids.length, "call");
     return `${storableName(field)} of ${owners} (in ${folder}/${first}${names.size > 1 ? ", …" : ""})`;
   });
   return firstOf(texts, "; ", fileNamesShown);

@@ -153,7 +153,7 @@ export class FileTable {
   }
 
   /** Records a hash that is stored elsewhere, unless it is known. */
-  adopt(path: string, stamp: FileStamp): void {
+  adopt(path: string, { from: _, ...stamp }: FileVersion): void {
     if (stamp.sha256 && !this.withHash(path, { ...stamp, sha256: undefined }).sha256)
       this.learn(path, stamp);
   }

@@ -4,8 +4,12 @@
 import { storageLimits } from "../limits.js";
 import type { CallNamer, CallsByReason, Plan } from "./plan-types.js";
 
-export const countCalls = (reasons: CallsByReason): number =>
-  new Set([...reasons.values()].flat()).size;
+/** The calls that any of these reasons concerns. */
+export const callsFor = (...all: readonly CallsByReason[]): number[] => [
+  ...new Set(all.flatMap((reasons) => [...reasons.values()].flat())),
+];
+
+export const countCalls = (reasons: CallsByReason): number => callsFor(reasons).length;
 
 /** Summarizes a plan, as in `200 kept, 40 new, 1 outdated (data/sub-07.nii changed)`. */
 export function planText(plan: Plan): string {

@@ -137,6 +137,8 @@ export interface DesiredState {
   /** The changes that the user accepts for the results that they concern. */
   readonly accepts: "nothing" | "doubts" | "all";
   readonly redoesDoubtful: boolean;
+  /** The calls about which a stop has asked, and whose results the user has given up unless they are current. */
+  readonly givenUp?: ReadonlySet<number>;
   /** True when checking calls that have already run. Changes are then only listed. */
   readonly isReview?: boolean;
   /** The numbers of the calls that the user asked to recompute. */
@@ -184,6 +186,10 @@ export interface Plan {
   /** What to record so that the user is not asked again, and the same in words. */
   readonly acceptances: readonly Omit<Acceptance, "revision">[];
   readonly accepted: CallsByReason;
+  /** The changes of code and settings that `acceptsNewCode` covers. */
+  readonly acceptedCode: CallsByReason;
+  /** What to record if the user answers a stop by keeping the results that block it or are doubtful. */
+  readonly questioned: readonly Omit<Acceptance, "revision">[];
   /** The revisions under which the kept results were computed. */
   readonly keptRevisions: ReadonlySet<number>;
   /** The numbers of the calls to compute. With the restored ones, this and `forced` are stored with the plan. */

@@ -75,7 +75,7 @@ class Planner {
   /** The position of each call of the map, by its number. */
   readonly #positions = new Map<number, number>();
   readonly #reasons: Record<
-    "outdated" | "blocking" | "blockingCode" | "doubtful" | "accepted",
+    "outdated" | "blocking" | "blockingCode" | "doubtful" | "accepted" | "acceptedCode",
     CallsByReason
   > = {
     outdated: new Map(),
@@ -83,9 +83,11 @@ class Planner {
     blockingCode: new Map(),
     doubtful: new Map(),
     accepted: new Map(),
+    acceptedCode: new Map(),
   };
   readonly #accepted = new AcceptedChanges();
   readonly #acceptedUntilUpdate = new AcceptedChanges();
+  readonly #questioned = new AcceptedChanges();
   readonly #pending: number[] = [];
   readonly #restored = new Map<number, ResultInfo>();
   readonly #unchecked: number[] = [];
@@ -129,7 +131,7 @@ class Planner {
     });
   }
 
-  /** Whether the map has a call to compute that it lacked in a revision. It may have failed since, for lack of its row. */
+  /** Whether the map has a call to compute that it lacked in a revision. It may have failed for lack of its row. */
   #hasGainedCalls(since: number): boolean {
     const { results, evidence } = this.#current;
     const wasTried = (id: number) =>
@@ -183,6 +185,7 @@ class Planner {
         ...this.#accepted.toRecords({}),
         ...this.#acceptedUntilUpdate.toRecords({ untilUpdate: true }),
       ],
+      questioned: this.#questioned.toRecords({}),
       keptRevisions: this.#keptRevisions,
       pending: this.#pending,
       forced: [...this.#forced].filter(([id, from]) => this.#hasVersionBefore(id, from)),
@@ -203,7 +206,7 @@ class Planner {
 
   /** Decides whether a call keeps its result, and records the reasons in the plan. */
   #keepsResult(id: number): boolean {
-    const { calls, redo } = this.#desired;
+    const { calls, redo, givenUp } = this.#desired;
     const result = this.#current.results.get(id);
     const wasValid = result !== undefined && countsUnder(this.#lastPlan, id, result.revision);
     if (!result || this.#current.evidence.observations.hasRestarted(id, result.revision)) {
@@ -219,7 +222,7 @@ class Planner {
     const subject = { ...subjectOf(id, result), revision };
     const findings = this.#verdicts.of(subject);
     // A result that is invalid, or whose call was removed, is not shown, so nothing is lost by recomputing it.
-    const isUndecided = wasValid && !calls.returned.has(id);
+    const isUndecided = wasValid && !calls.returned.has(id) && !givenUp?.has(id);
     const isUnchecked = this.#desired.redoesDoubtful && this.#verdicts.isUnchecked(subject);
     const forcedReason = this.#forcedReason(subject, result, findings);
     if (findings.length > 0 && this.#restores(id)) return true;
@@ -335,6 +338,7 @@ class Planner {
       for (const one of counting) this.#accept(id, one);
       return;
     }
+    for (const one of counting) this.#questioned.add(id, one);
     const { blocking, blockingCode, doubtful } = this.#reasons;
     // Whoever accepts the changes should have been told of more than the first.
     for (const { of, reason } of outdated)
@@ -354,6 +358,7 @@ class Planner {
   #acceptCode(id: number, finding: Finding): boolean {
     if (!this.#isAcceptedCode(finding)) return false;
     (finding.of === "code" ? this.#acceptedUntilUpdate : this.#accepted).add(id, finding);
+    addOnce(this.#reasons.acceptedCode, finding.reason, id);
     return true;
   }
 

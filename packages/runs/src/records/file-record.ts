@@ -26,6 +26,7 @@ import { readEarlierAcceptances, readFileEntries } from "./migrations/schemas.js
 import { type Move, moveBetween } from "./project-move.js";
 import type { AcceptedChange } from "./provenance.js";
 import type { StoredRun } from "./run-file.js";
+import { type Answers, readAnswers } from "./stops.js";
 
 /** The file information that workers need. It is stored so that a later coordinator can pass it on too. */
 export interface WatchedFiles {
@@ -84,6 +85,8 @@ export class FileRecord {
   accepted: readonly AcceptedChange[];
   /** The hashes of the tables and lists from which the inputs were read. */
   inputFiles: NonNullable<StoredRecord["inputFiles"]>;
+  /** What the answers to stops have decided beyond acceptances. It is not saved. */
+  readonly answers: Pick<Answers, "givenUp" | "inputs">;
   /** True if the run is new, or was started by a release that recorded no files. */
   readonly isFirst: boolean;
   /** Undefined before the first plan, and in some runs of earlier releases. */
@@ -92,7 +95,12 @@ export class FileRecord {
   #savedMetadata: string;
   #saving: Promise<void> = Promise.resolve();
 
-  private constructor(stored: StoredRecord | undefined, cwd: string, revision: number) {
+  private constructor(
+    stored: StoredRecord | undefined,
+    cwd: string,
+    revision: number,
+    answers: Answers,
+  ) {
     const move = moveBetween(stored?.cwd, cwd);
     // Keep both paths, because the inputs of a copied project may name either its own files or the
     // original's.
@@ -137,10 +145,16 @@ export class FileRecord {
     };
     this.#cwd = cwd;
     this.#savedMetadata = stored?.cwd === cwd ? this.#metadataJson() : "";
+    this.acceptances = [...this.acceptances, ...answers.acceptances];
+    this.accepted = [...this.accepted, ...answers.accepted];
+    this.inputFiles = this.inputFiles.map(([path, old]) => [path, answers.tables.get(path) ?? old]);
+    this.answers = answers;
   }
 
   /** @throws NoRunError if the file is damaged */
-  static async read({ run, paths }: StoredRun, cwd: string): Promise<FileRecord> {
+  static async read(storedRun: StoredRun, cwd: string): Promise<FileRecord> {
+    const { run, paths } = storedRun;
+    const answers = readAnswers(storedRun, cwd);
     const text = readTextNow(paths.files);
     try {
       const stored = text === undefined ? undefined : (JSON.parse(text) as StoredRecord);
@@ -148,7 +162,7 @@ export class FileRecord {
       if (stored?.watched?.sources.some(([, sha256]) => !isFileName(sha256))) {
         throw new SyntaxError("the hash of a module is not valid");
       }
-      return new FileRecord(stored, cwd, run.revision ?? 0);
+      return new FileRecord(stored, cwd, run.revision ?? 0, answers);
     } catch (error) {
       throw new NoRunError(
         paths.files,

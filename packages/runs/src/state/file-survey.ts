@@ -1,5 +1,5 @@
 // Determines the current versions of the files that a run depends on. A file with an unchanged stamp is
-// unchanged. Otherwise its hash decides, or that of samples if hashing it took too long. Both are computed only when needed.
+// unchanged. Otherwise its hash decides, or that of samples if it is huge. Both are computed only when needed.
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -21,8 +21,8 @@ export type HashFiles = (paths: readonly string[]) => Promise<readonly (FileStam
 
 /**
  * The files as they are now. Add paths with `lookAtNamed` and `lookAt`, and call `hashDoubtful` before planning.
- * `hashRest`, `hashOnWorkers` and `hashInSpareTime` then hash the other files, for later comparisons. New hashes are also added to the
- * run's `FileTable`.
+ * `hashRest`, `hashOnWorkers` and `hashInSpareTime` then hash the other files, for later comparisons. New hashes are
+ * also added to the run's `FileTable`.
  */
 export class FileSurvey {
   /** The current version of each file. Undefined for a deleted file. */

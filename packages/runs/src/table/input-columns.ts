@@ -42,7 +42,7 @@ export async function readInputFields(
   return Object.assign(fieldsAt, { areLabels: given[0]?.isLabel === true });
 }
 
-function createInputFields(inputs: CallInputs): InputFields {
+export function createInputFields(inputs: CallInputs): InputFields {
   const { layout } = inputs;
   const names = argumentNames(inputs);
   // Shared values are repeated in every row, so long strings are shortened.

@@ -40,6 +40,8 @@ export interface RunResults<Fields extends object = Record<string, unknown>>
   readonly inputColumns: readonly string[];
   /** The names of the columns with results. */
   readonly resultColumns: readonly string[];
+  /** @internal Whether a Python program has given the inputs. */
+  readonly isFromPython: boolean;
   /** Warnings about possibly outdated results and about data missing from the table; usually empty. */
   readonly warnings: readonly string[];
   /**
@@ -146,6 +148,7 @@ export async function readResults<Fields extends object>(
     get resultColumns() {
       return parts.noted("columns", table.resultColumns);
     },
+    isFromPython: table.isFromPython,
     warnings,
     guardedColumns,
     [Symbol.asyncIterator]: iterateRows,

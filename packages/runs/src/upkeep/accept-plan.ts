@@ -4,6 +4,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { syncFolder } from "@acme/hdf5";
+import { existsNow } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 import { OutputExistsError } from "../errors.js";
 import { writeFrames } from "../files/frame-files.js";
@@ -13,6 +14,7 @@ import { writeRunFile } from "../records/run-description.js";
 import type { StoredRun } from "../records/run-file.js";
 import type { Ownership } from "../records/run-owner.js";
 import { codePath, codeSummaryPath } from "../records/run-paths.js";
+import { stopsPath } from "../records/stops.js";
 import type { EncodedInputs } from "../records/stored-inputs.js";
 import { pruneSources, type Source, storeSources } from "../records/stored-sources.js";
 
@@ -64,6 +66,7 @@ export async function acceptPlan(owner: Ownership, records: PlanRecords): Promis
   const committed = commit();
   await Promise.all([committed, ...records.followers(committed)]);
   await syncFolder(paths.records);
+  if (existsNow(stopsPath(paths))) await owner.delete(stopsPath(paths));
   for (const oldPath of isRevised ? [before.paths.inputs, before.paths.calls] : []) {
     await owner.delete(oldPath);
   }

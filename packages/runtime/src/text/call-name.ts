@@ -20,6 +20,14 @@ export function callName(
   return `${isPython ? "task_id" : "call"} ${taskId} at results[${index}]`;
 }
 
+/** Names calls by their numbers, as in `calls 3, 7`. As in {@link callName}, Python has `task_id` if one has moved. */
+export function callsName(calls: readonly NamedCall[], count: number, isPython = false): string {
+  const haveMoved = calls.some(({ index, taskId = index }) => taskId !== index);
+  const noun = `${isPython && haveMoved ? "task_id" : "call"}${count > 1 ? "s" : ""}`;
+  const numbers = calls.map(({ index, taskId = index }) => taskId).join(", ");
+  return `${noun} ${numbers}${count > calls.length ? ` and ${count - calls.length} more` : ""}`;
+}
+
 /** The most ranges that a message lists. */
 const maxListedRanges = 5;
 

@@ -54,6 +54,13 @@ export function formatClock(wholeSeconds: number): string {
 export const formatWalltime = (seconds: number): string =>
   formatClock(Math.round(seconds)).replace(/^\d\d:\d\d$/, "0:$&");
 
+/** Formats a duration in words, as in `0.25 s` or `3 h 5 min`. */
+export function secondsText(seconds: number): string {
+  const [minutes, rest] = [Math.floor(Math.round(seconds) / 60), Math.round(seconds) % 60];
+  if (minutes >= 60) return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
+  return minutes > 0 ? `${minutes} min ${rest} s` : `${Number(seconds.toPrecision(2))} s`;
+}
+
 /** The inside of a progress bar, which is full only when `fraction` is 1. */
 export const barText = (fraction: number, width: number, empty = " "): string =>
   "#".repeat(Math.floor(width * fraction)).padEnd(width, empty);

@@ -1,6 +1,6 @@
 // Text helpers without I/O, which the pure state machines (`core/` folders) and the dashboard may also
 // import.
-export { callName, indicesName } from "./call-name.js";
+export { callName, callsName, indicesName } from "./call-name.js";
 export {
   booleanText,
   escapeFormula,
@@ -15,6 +15,7 @@ export {
   formatClock,
   formatWalltime,
   pluralize,
+  secondsText,
   shellQuote,
   shortenEnd,
   shortenMiddle,

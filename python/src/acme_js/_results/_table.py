@@ -11,7 +11,10 @@ EXACT_INTEGERS = 2**53
 
 
 def frame_of(rows: list[dict[str, Any]], columns: list[str], inputs: list[str]) -> Any:
-    """Builds the frame. Rows may lack fields, such as the results of a failed call."""
+    """Builds the frame. Rows may lack fields, such as the results of a failed call.
+
+    Constant inputs follow the results, which the entries of a config would push out of sight.
+    """
     # Inputs and results lie between the first column, `call`, and `status`.
     fields = set(columns[1 : columns.index("status")])
     series = {}
@@ -20,13 +23,24 @@ def frame_of(rows: list[dict[str, Any]], columns: list[str], inputs: list[str]) 
         dtype = _dtype(values, len(values) < len(rows), name in inputs) if name in fields else None
         gap = pandas.NA if name in inputs and None in values else None
         series[name] = pandas.Series([row.get(name, gap) for row in rows], dtype=dtype)
-    frame = pandas.DataFrame(series)
+    constants = [name for name in inputs if _is_constant(rows, name)]
+    varying = [name for name in columns if name not in constants]
+    at = varying.index("status")
+    order = varying[:at] + constants + varying[at:]
+    frame = pandas.DataFrame({name: series[name] for name in order})
     if frame["call"].tolist() != list(range(len(rows))):
         # After an update, call numbers may differ from positions. Put the position in `call`, so
         # that it indexes `results`, and the number in `task_id`.
         frame.insert(1, "task_id", frame["call"], allow_duplicates=True)
         frame["call"] = range(len(rows))
     return frame
+
+
+def _is_constant(rows: list[dict[str, Any]], name: str) -> bool:
+    """Whether several rows all have one value. By ``repr``, 1 is not 1.0, and NaN is NaN."""
+    texts = (repr(row.get(name)) for row in rows)
+    first = next(texts, None)
+    return len(rows) > 1 and all(text == first for text in texts)
 
 
 def _dtype(values: list[Any], has_gaps: bool, is_input: bool) -> str | None:

@@ -1,6 +1,6 @@
 // Records the outcomes and retries of calls in the report and the run folder, and sums up their usage.
 import { FileOverwrittenError, type PythonResult } from "@acme/calls";
-import { otherTaskId, parseCategories, taskIdAt, type WrittenResult } from "@acme/runs";
+import { logReader, otherTaskId, parseCategories, taskIdAt, type WrittenResult } from "@acme/runs";
 import type { Outcome, Retry } from "../core/state.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import type { CallArgs } from "../inputs/call-source.js";
@@ -9,11 +9,12 @@ import type { MapDefinition } from "../options/compute-options.js";
 import { adaptErrorToFrontend, showWarningsHint, warningsLogHint } from "../report/advice.js";
 import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { CallUsages } from "../report/call-usages.js";
+import { messageLimits } from "../report/limits.js";
 import { requestAdvice } from "../report/request-advice.js";
 import type { MapReportBuilder } from "../report/run-report.js";
 import { shownArgumentsText, toShownArguments } from "../report/shown-arguments.js";
 import { rewriteValuePath } from "../report/value-path.js";
-import { WarnedCalls } from "../report/warned-calls.js";
+import { WarnedCalls, warningIn } from "../report/warned-calls.js";
 import type { RunSession } from "../session/run-session.js";
 import type { CallWarnings } from "./call-warnings.js";
 import type { DispatchParts } from "./dispatch-parts.js";
@@ -46,7 +47,11 @@ export class OutcomeRecorder {
 
   /** Names calls by their numbers, for a message. */
   get nameCalls(): ReturnType<typeof makeCallsFormatter> {
-    return makeCallsFormatter(this.#arrayIndices, this.#folder?.calls);
+    return makeCallsFormatter(
+      this.#arrayIndices,
+      this.#folder?.calls,
+      this.#definition.options.advice,
+    );
   }
 
   /** A summary of the resources that the calls used, with advice on what to request next time. */
@@ -57,13 +62,19 @@ export class OutcomeRecorder {
   }
 
   /** The line about the calls that warned, including those of earlier sessions. Undefined if none did. */
-  get warnedText(): string | undefined {
+  async warnedText(): Promise<string | undefined> {
     const { options } = this.#definition;
     const folder = this.#folder;
+    const { example } = this.#warnedCalls;
+    if (example === undefined) return undefined;
+    const lastBytes = messageLimits.warningLogBytes;
+    const log = folder && logReader(folder.opened.storedRun, { lastBytes })(example.id);
+    const warning = warningIn((await log?.catch(() => "")) ?? "", example.category);
+    const quote = warning === undefined ? "" : `the first says "${warning}"; `;
     const readHint = (id: number) =>
       folder === undefined
         ? showWarningsHint(options)
-        : warningsLogHint(id, folder.paths.folder, options.advice, folder.nameInFolder);
+        : quote + warningsLogHint(id, folder.paths.folder, options.advice, folder.nameInFolder);
     const { total, done, failed } = this.#report;
     const calls = Number.isFinite(total) ? total : done + failed;
     return this.#warnedCalls.text(calls, readHint, options.advice === "python");

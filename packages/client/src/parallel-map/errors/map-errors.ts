@@ -186,6 +186,18 @@ export class DoubtfulResultsError extends AcmeError {
   }
 }
 
+/** Thrown when `acme accept` or `acme redo` finds no stop that it could answer. */
+export class NoStopError extends AcmeError {
+  readonly code = "NO_STOP";
+  /** Path of the run folder. */
+  readonly path: string;
+
+  constructor(path: string, reason: string) {
+    super(`the run in ${path} has no stop to answer: ${reason}`);
+    this.path = path;
+  }
+}
+
 /** Thrown when workers cannot write to the output folder, usually because it is not on a shared file system. */
 export class FolderNotSharedError extends AcmeError {
   readonly code = "FOLDER_NOT_SHARED";

@@ -6,7 +6,7 @@ import { commandText } from "@acme/runtime";
 import { decodeError, encodeError } from "@acme/serialize";
 import { expect, test } from "vitest";
 import { python } from "../../python/python-function.js";
-import { doubtAdvice, spellChoices } from "../rerun/refusal.js";
+import { spellChoices } from "../rerun/refusal.js";
 import {
   adaptErrorToFrontend,
   debugHint,
@@ -44,22 +44,6 @@ test.each([
   [undefined, "`resume: { update: true }`", "`resume: { acceptNewCode: true }`", "outputDir"],
 ] as const)("the ways on after a change, for %s", (advice, update, acceptNewCode, outputDir) => {
   expect(spellChoices({ options: { advice } })).toMatchObject({ update, acceptNewCode, outputDir });
-});
-
-test.each([
-  ["shell", "--redo doubtful", "--accept-changes"],
-  ["python", 'redo="doubtful"', "accept_changes=True"],
-  [undefined, '`resume: { redo: "doubtful" }`', "`resume: { acceptChanges: true }`"],
-] as const)("the ways on after a doubt, for %s", (advice, redo, accept) => {
-  expect(doubtAdvice({ options: { advice } }, [])).toBe(
-    `Give ${redo} to compute them again, or ${accept} to keep them.`,
-  );
-});
-
-test("a doubt about unobserved calls says why, and how to avoid the next", () => {
-  expect(doubtAdvice({ options: { advice: "shell" } }, ["fit is written in Go"])).toContain(
-    "(fit is written in Go): with their inputs in --needs and their outputs in --makes,",
-  );
 });
 
 test("a worker's error names flags on the command line, and keeps the user's text", () => {

@@ -4,7 +4,7 @@
 
 import { relative } from "node:path";
 import type { AcmeError } from "@acme/protocol";
-import { type LinkReason, nameText, type RunPaths } from "@acme/runs";
+import { type Answer, type LinkReason, nameText, type RunPaths } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
 import { commandText, typedFolder } from "@acme/runtime";
 import { type Frontend, isInShell, pluralize, shellQuote } from "@acme/runtime/text";
@@ -57,8 +57,7 @@ export function debugHint(
   const debugCommands = frontend === "python" ? [`pmap.debug(${position})`] : [];
   if (run?.hasStoredInputs) {
     const { paths, nameInFolder: name } = run;
-    // The terminal of a notebook or program may be in another folder.
-    const folder = isInShell(frontend) ? quoteShortPath(paths.folder) : shellQuote(paths.folder);
+    const folder = folderInTerminal(paths.folder, frontend);
     const nameArgument = name === undefined ? "" : ` ${nameText(name, "shell")}`;
     const call = arrayIndex === undefined ? taskId : `--index ${arrayIndex}`;
     debugCommands.push(`${commandText("acme")} debug ${folder} ${call}${nameArgument}`);
@@ -73,8 +72,7 @@ export function debugHint(
  */
 export function warningsLogHint(id: number, folder: string, frontend?: Frontend, name?: string) {
   const nameArgument = name === undefined ? "" : ` ${nameText(name, "shell")}`;
-  // The terminal of a notebook or program may be in another folder.
-  const run = isInShell(frontend) ? quoteShortPath(folder) : shellQuote(folder);
+  const run = folderInTerminal(folder, frontend);
   return `to read a call's warnings: ${commandText("acme")} log ${run} ${id}${nameArgument}`;
 }
 
@@ -102,7 +100,7 @@ export function followHint(folder: string, frontend?: Frontend, name?: string): 
     return [`now or later, ${openRunText(folder, name)} has wait(), table(), results and cancel()`];
   }
   const nameArgument = name === undefined ? "" : ` ${nameText(name, "shell")}`;
-  const run = `${isInShell(frontend) ? quoteShortPath(folder) : shellQuote(folder)}${nameArgument}`;
+  const run = `${folderInTerminal(folder, frontend)}${nameArgument}`;
   return [
     `state and progress: ${commandText("acme")} results ${run}`,
     `wait until it ends: ${commandText("acme")} results ${run} --wait`,
@@ -150,6 +148,20 @@ export function viewResultsHint(folder: string, frontend?: Frontend, name?: stri
     return `to see the results: ${reportCommand(folder, name)} (or --table)`;
   return `to see the results: .results, .table() or .report() of the map, or of ${openRunText(folder, name)}`;
 }
+
+/** @internal Says that some values are only in the results' own files, which may sound like a loss and is none. */
+export const leftOutNote = (reader: string, values: string): string =>
+  `all results are stored in full, and ${reader} reads them; only their HDF5 copy leaves out ${values}`;
+
+/** Returns the command that answers a stop. `name` is as for {@link resumeHint}. */
+export function answerCommand(answer: Answer, folder: string, frontend?: Frontend, name?: string) {
+  const nameArgument = name === undefined ? "" : ` ${nameText(name, "shell")}`;
+  return `${commandText("acme")} ${answer} ${folderInTerminal(folder, frontend)}${nameArgument}`;
+}
+
+/** The terminal of a notebook or program may be in another folder. */
+const folderInTerminal = (folder: string, frontend?: Frontend): string =>
+  isInShell(frontend) ? quoteShortPath(folder) : shellQuote(folder);
 
 /** Explains that the function stored with the run is used, regardless of later edits to its file. */
 export function storedFunctionText(fn: (...args: never[]) => unknown, frontend?: Frontend): string {

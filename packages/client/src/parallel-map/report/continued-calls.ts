@@ -22,7 +22,11 @@ export function watchStarts(
 ): (() => void) | undefined {
   if (run === undefined || !definition.options.checkpoints) return undefined;
   const folder = startsFolder(run.paths.records);
-  const nameCalls = makeCallsFormatter(scriptArrayIndices(definition), run.calls);
+  const nameCalls = makeCallsFormatter(
+    scriptArrayIndices(definition),
+    run.calls,
+    definition.options.advice,
+  );
   const onStart = ({ taskId, starts, ms }: CallStarts) => {
     const time = formatClock(Math.round(ms / 1_000));
     printer.print(`${nameCalls([taskId])} has had ${starts} starts, ${time} so far`);

@@ -17,6 +17,12 @@ export const messageLimits = Object.freeze({
   /** The line about calls that warned names this many categories, and this many calls for each. */
   warnedCategories: 5,
   warnedCalls: 3,
+  /** It quotes this much of one warning, which it looks for in this much of the call's log. */
+  warningChars: 160,
+  warningLogBytes: 1_000_000,
+  /** A stop shows this many inputs of each call that it names, and this much of each. */
+  inputsOfCall: 3,
+  inputChars: 40,
   /** The advised memory as a multiple of the highest measured peak. */
   memoryMargin: 1.2,
   /** A local map that asked for no resources gets advice only if a call took this long. */

@@ -11,12 +11,18 @@ import { type Frontend, pluralize } from "@acme/runtime/text";
 import { InterruptedError } from "../../errors.js";
 import type { Session } from "../../shell/session.js";
 import type { Inputs } from "../inputs/inputs.js";
-import { inputsText, linksOnlyWarning, summaryText, viewResultsHint } from "./advice.js";
+import {
+  inputsText,
+  leftOutNote,
+  linksOnlyWarning,
+  summaryText,
+  viewResultsHint,
+} from "./advice.js";
 import { type FailedRun, failureText } from "./failure-text.js";
 import { messageLimits } from "./limits.js";
 import type { LogFile, LogLevel } from "./log-file.js";
 import { ProgressBar } from "./progress-bar.js";
-import type { MapReport } from "./run-report.js";
+import type { MapReport, MapReportBuilder } from "./run-report.js";
 
 /** The facts that are printed at the start of a session. */
 interface RunStart {
@@ -48,13 +54,16 @@ interface FinishedFolder {
   readonly nameInFolder: string | undefined;
 }
 
+/** A program may compute many maps, and its user needs to learn only once how to see results. */
+let hasShownResultsHint = false;
+
 /**
  * Serves one session: `begin` prints the start, `update` and `end` drive the progress bar, and `results` or
  * `printFailures` prints the outcome. Other messages go through `print`, or `printDetail` for verbose mode.
  */
 export class RunPrinter {
   readonly #name: string;
-  readonly #report: MapReport;
+  readonly #report: MapReportBuilder;
   readonly #shouldPrint: boolean;
   /** If false, only warnings and errors are printed. If true, details and the output of calls are too. */
   readonly #verbose: boolean | undefined;
@@ -70,7 +79,7 @@ export class RunPrinter {
   /** @param options - `prints: false` suppresses ordinary messages, but not the response to a signal */
   constructor(
     name: string,
-    report: MapReport,
+    report: MapReportBuilder,
     options: {
       readonly prints: boolean;
       readonly verbose?: boolean | undefined;
@@ -210,8 +219,14 @@ export class RunPrinter {
     const { done } = this.#report;
     this.log?.line("ANNOUNCE", this.#doneText(done));
     this.print(summaryText(this.#name, this.#report, container.path ?? paths.folder));
+    // The session that computed the results has said the rest.
+    if (!this.#report.hasComputed) return;
     this.#printStorageNotes(finished, frontend);
-    if (done > 0) this.print(viewResultsHint(paths.folder, frontend, nameInFolder));
+    if (done === 0) return;
+    const hint = viewResultsHint(paths.folder, frontend, nameInFolder);
+    if (hasShownResultsHint) this.printDetail(hint);
+    else this.print(hint);
+    hasShownResultsHint ||= this.#shouldPrint && this.#verbose !== false;
   }
 
   /** Reports that the container holds only links, so that the user does not copy it alone and delete the folder. */
@@ -234,9 +249,8 @@ export class RunPrinter {
       const shown = storageLimits.fileNamesShown;
       const names = fields ? firstOf(fields.leftOut, ", ", shown) : "the objects";
       const lacking = fields?.leftOutText ?? `${names} (in ${firstOf(fallbacks, ", ", shown)})`;
-      const text = `the container lacks ${lacking}`;
-      if (frontend === "python") this.print(`${text}; .results has the results in full`);
-      else this.print(`${text}; readResults reads the results in full`, "WARNING");
+      if (frontend === "python") this.print(leftOutNote(".results", lacking));
+      else this.print(leftOutNote("readResults()", lacking), "WARNING");
     }
     if (frontend === "python") return;
     if (rows !== undefined) this.print(matrixHint(rows, frontend));

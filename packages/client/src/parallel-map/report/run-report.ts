@@ -53,6 +53,11 @@ export class MapReportBuilder implements MapReport {
     return this.failedIndexes.length;
   }
 
+  /** Whether this session has ended any call. */
+  get hasComputed(): boolean {
+    return this.done > this.resumed || this.failed > 0;
+  }
+
   get elapsedMs(): number {
     return (this.#endMs ?? performance.now()) - this.#startMs;
   }

@@ -1,7 +1,7 @@
 // The line about the calls that warned.
 import { expect, test } from "vitest";
 import { showWarningsHint } from "./advice.js";
-import { WarnedCalls } from "./warned-calls.js";
+import { WarnedCalls, warningIn } from "./warned-calls.js";
 
 const howToRead = (id: number) => `see ${id}`;
 
@@ -20,9 +20,7 @@ test("counts a call once, and names the most frequent category and its first cal
 test("gives the number of a call that an update has moved", () => {
   const warned = new WarnedCalls();
   warned.add({ index: 0, taskId: 7, categories: ["Slow"] });
-  expect(warned.text(1, howToRead, true)).toBe(
-    "1 of 1 call warned: Slow (task_id 7 at results[0]); see 7",
-  );
+  expect(warned.text(1, howToRead, true)).toBe("1 of 1 call warned: Slow (task_id 7); see 7");
 });
 
 test("names the options with which a map without files shows the warnings", () => {
@@ -32,4 +30,12 @@ test("names the options with which a map without files shows the warnings", () =
     /with verbose=True and progress=True$/,
   );
   expect(showWarningsHint({ verbose: true })).toMatch(/above$/);
+});
+
+test("the text of a warning is its first line in the log", () => {
+  const log = "loading\nfit.py:3: Slow: took 3 s: too long\n  warn(text)\nfit.py:4: Slow: again\n";
+  expect([warningIn(log, "Slow"), warningIn(log, "Rare")]).toEqual([
+    "took 3 s: too long",
+    undefined,
+  ]);
 });

@@ -1,6 +1,6 @@
 // Counts the calls of a run that showed Python warnings, and formats the line that says so. A map, `acme
 // results` and the report all use it, on the last attempt of every call that has a result or has failed.
-import { callName, pluralize } from "@acme/runtime/text";
+import { callsName, pluralize, shortenEnd } from "@acme/runtime/text";
 import { getOrInsert } from "@acme/runtime/values";
 import { messageLimits } from "./limits.js";
 
@@ -36,32 +36,41 @@ export class WarnedCalls {
     }
   }
 
+  #sortedCategories(): [name: string, category: Category][] {
+    return [...this.#categories].sort(([a, x], [b, y]) => y.count - x.count || (a < b ? -1 : 1));
+  }
+
+  /** The most frequent category, and the number of its first call. */
+  get example(): { readonly category: string; readonly id: number } | undefined {
+    const [category = "", { first: [call] = [] } = {}] = this.#sortedCategories()[0] ?? [];
+    return call && { category, id: call.taskId ?? call.index };
+  }
+
   /**
    * Returns a line such as `3 of 40 calls warned: UserWarning (calls 0, 4, 7); …`, or undefined if no call warned.
    *
    * @param readHint - says where the warnings of the call with the given number can be read
    */
   text(total: number, readHint: (id: number) => string, isPython = false): string | undefined {
-    const sortedCategories = [...this.#categories].sort(
-      ([a, x], [b, y]) => y.count - x.count || (a < b ? -1 : 1),
-    );
-    const example = sortedCategories[0]?.[1].first[0];
+    const { example } = this;
+    const sortedCategories = this.#sortedCategories();
     if (example === undefined) return undefined;
     const categoryTexts = sortedCategories
       .slice(0, messageLimits.warnedCategories)
-      .map(([name, { first, count }]) => `${name} (${callsText(first, count, isPython)})`);
+      .map(([name, { first, count }]) => `${name} (${callsName(first, count, isPython)})`);
     if (sortedCategories.length > categoryTexts.length)
       categoryTexts.push(`and ${sortedCategories.length - categoryTexts.length} more`);
     const head = `${this.#count} of ${pluralize(total, "call")} warned`;
-    return `${head}: ${categoryTexts.join(", ")}; ${readHint(example.taskId ?? example.index)}`;
+    return `${head}: ${categoryTexts.join(", ")}; ${readHint(example.id)}`;
   }
 }
 
-function callsText(firstCalls: readonly WarnedCall[], count: number, isPython: boolean): string {
-  const haveMoved = firstCalls.some(({ index, taskId = index }) => taskId !== index);
-  const calls =
-    haveMoved || count === 1
-      ? firstCalls.map((one) => callName(one, isPython)).join(", ")
-      : `calls ${firstCalls.map(({ index }) => index).join(", ")}`;
-  return count > firstCalls.length ? `${calls} and ${count - firstCalls.length} more` : calls;
+/** Finds the first line of a warning in a call's log, where Python writes `file:line: Category: text`. */
+export function warningIn(log: string, category: string): string | undefined {
+  const [, rest] = log.split(`: ${category}: `, 2);
+  const text = rest
+    ?.split("\n", 1)[0]
+    ?.replaceAll(/\p{Cc}/gu, " ")
+    .trim();
+  return text ? shortenEnd(text, messageLimits.warningChars) : undefined;
 }

@@ -2,6 +2,7 @@
 // moved, and describes that for the user. Calls are matched one by one, by the fingerprints of `call-keys.ts`, only
 // if the checksums of the whole inputs differ.
 
+import { hash } from "node:crypto";
 import type { Move } from "@acme/runs";
 import {
   type EncodedInputs,
@@ -33,6 +34,8 @@ export interface InputsComparison extends MatchedCalls {
   readonly differences: readonly string[];
   /** Why inputs that the user may not have changed count as new. */
   readonly warnings: readonly string[];
+  /** A hash of the calls' keys, if there are differences. */
+  readonly identity?: string | undefined;
   /** Whether the stored inputs must be replaced. */
   readonly isRevised: boolean;
 }
@@ -108,20 +111,23 @@ export async function compareInputs(
     const comparableInputs =
       pickled?.before.format === pickled?.now.format ? inputs : (legacyInputs ?? inputs);
     const changes = await sharedChanges(storedInputs, comparableInputs, pickled);
-    if (changes.length === 0)
-      changes.push(
-        ...describeReplacedInput(
-          { before: storedInputs, now: comparableInputs, storedRun, pickled },
-          matched,
-        ),
-      );
+    const sides = { before: storedInputs, now: comparableInputs, storedRun, pickled };
+    if (changes.length === 0) changes.push(...describeReplacedInput(sides, matched));
     differences.unshift(...changes);
   }
   const hasOtherKeys = keys.some((key, at) => key !== earlierKeys[at]);
   // Labels can change even if the calls do not, for example when a data frame gets a new index.
   const isRevised = differences.length > 0 || hasOtherKeys || inputs.layout.isLabelled === true;
   const warnings = partialMatchWarnings(inputs, matched, pickled);
-  return { ...matched, keys: needsKeys ? keys : undefined, differences, warnings, isRevised };
+  const identity = differences.length === 0 ? undefined : hash("sha256", keys.join("\n"));
+  return {
+    ...matched,
+    keys: needsKeys ? keys : undefined,
+    differences,
+    identity,
+    warnings,
+    isRevised,
+  };
 }
 
 /** The keys that calls would have with the stored run's configs, if they use the same entries of those. */

@@ -23,7 +23,7 @@ import { getOrInsert } from "@acme/runtime/values";
 import { ArgumentError } from "../../errors.js";
 import { getPickled, getPythonInfo } from "../../python/python-function.js";
 import type { MapInFolder } from "../options/compute-options.js";
-import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
+import { callsWithInputs, makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { displayPath } from "./call-files.js";
 import { type CodeFiles, codeFiles, noCodeFiles } from "./code-files.js";
 import { type ComparedCode, codeRecordOf, compareCode } from "./code-version.js";
@@ -33,7 +33,7 @@ import { MapConfigs } from "./configs.js";
 import { gapOfAllCalls } from "./observation.js";
 import { planAs } from "./plan-as.js";
 import { runsStoredModules } from "./python-files.js";
-import { findRefusal } from "./refusal.js";
+import { findRefusal, type RefusalFacts } from "./refusal.js";
 import { inspectFiles, type RunFiles } from "./run-files.js";
 import { type Code, readPickledFunction } from "./stored-code.js";
 
@@ -66,6 +66,8 @@ export interface Comparison {
   readonly lookedMs: number;
   /** The tables and lists that have changed since the stored inputs were read from them. */
   readonly changedTables: readonly string[];
+  /** What the messages about the plan are made from. */
+  readonly facts: RefusalFacts;
   /** The error to throw if the plan must not be carried out. */
   readonly refusal: Error | undefined;
   /** Recomputes the plan after the stored results have been verified. */
@@ -89,10 +91,9 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
     activeUntilMs: activeUntil(state, results),
     hasEndedCalls: journal.isOpen,
   });
-  const nameCalls = makeCallsFormatter(scriptArrayIndices(map), calls);
   // An earlier stage may have yet to write the files. To a view, a missing one is a change like any other.
   if (map.comparison !== "view" && map.comparison !== "provisional")
-    files.needed.assertNoneMissing(map.cwd, nameCalls);
+    files.needed.assertNoneMissing(map.cwd, makeCallsFormatter(scriptArrayIndices(map), calls));
   const target = getPythonInfo(map.fn)?.target;
   const pythonFile = target?.type === "source" && !pickled ? target.source.filename : undefined;
   const runContext = { storedRun, pickled, pythonFile, cwd: map.cwd, record, survey: files.survey };
@@ -113,6 +114,7 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
     code: code.ofPlan,
     gap: gapOfAllCalls(map),
     redo: callsToRedo(input, calls),
+    givenUp: record.answers.givenUp,
   };
   const stored = {
     revision: storedRun.run.revision ?? 0,
@@ -126,24 +128,16 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
   const planned = await planVerified(() => planWith({}), state);
   const changedTables =
     calls.isRevised || acceptChanges ? [] : findChangedTables(map, record, files);
-  const refusal = findRefusal({
-    ...{ map, storedRun, plan: planned, changedTables, nameCalls },
-    inputs: takesOtherInputs ? undefined : calls,
+  const facts = {
+    ...{ map, storedRun, plan: planned, changedTables, results },
+    nameCalls: callsWithInputs(map, calls, storedRun.calls),
+    inputs: takesOtherInputs || record.answers.inputs.has(calls.identity ?? "") ? undefined : calls,
     planUpdate: () => planWith({ update: true }),
-  });
+  };
   return {
-    ...{
-      plan: planned,
-      calls,
-      code,
-      configs,
-      record,
-      files,
-      lookedMs,
-      results,
-      changedTables,
-      refusal,
-    },
+    ...{ plan: planned, calls, code, configs, record, files, lookedMs, results, changedTables },
+    facts,
+    refusal: findRefusal(facts),
     codeFiles: foundCodeFiles,
     versions: distinctVersions([results.values(), ...state.replaced.byCall.values()]),
     planFor: (verified) =>

@@ -13,11 +13,12 @@ export function planAs(
   const undecided = { update: false, accepts: "nothing", redoesDoubtful: false } as const;
   const planned = plan(current, { ...desired, ...undecided });
   const isAnswered = desired.update || desired.accepts === "all";
+  // No stage changes the code, so that refusal need not wait. It names all that an answer would accept.
+  if (!isAnswered && planned.blockingCode.size > 0) return planned;
   return {
     ...planned,
-    ...{ blocking: new Map(), doubtful: new Map(), stuck: [], unchecked: [] },
-    // No stage changes the code, so that refusal need not wait.
-    blockingCode: isAnswered ? new Map() : planned.blockingCode,
+    ...{ blocking: new Map(), blockingCode: new Map(), doubtful: new Map() },
+    ...{ stuck: [], unchecked: [], questioned: [] },
     // The outputs of a revision are taken for those of its last code.
     isRevised: planned.isRevised || desired.code.change !== undefined,
   };

@@ -16,6 +16,8 @@ import { checkAmbiguities } from "./ambiguities.js";
 import { displayPath } from "./call-files.js";
 import type { Comparison } from "./compare-run.js";
 import { expectedGap } from "./observation.js";
+import { recordStop } from "./record-stop.js";
+import { answersText } from "./refusal.js";
 
 /** Calls that a change concerns. */
 export interface ChangedCalls {
@@ -47,8 +49,8 @@ export interface UpdatePlan {
   readonly notWatched: readonly string[];
   /** @internal The outdated results that stop a repeat. */
   readonly blocking?: readonly ChangedCalls[];
-  /** @internal Why some results were not fully observed. */
-  readonly gaps?: readonly string[];
+  /** @internal For a batch script: the end of a stop's message, and the means to make that stop answerable. */
+  readonly stop?: { answersText(): string; record(): Promise<void> };
   /** @internal For a batch script, the state of each call, by position. */
   readonly scriptCalls?: readonly { readonly id: number; readonly isKept: boolean }[];
   /** @internal Whether a list or glob of an array script that has only gained items is among the doubts. */
@@ -92,13 +94,19 @@ export function planReport(map: MapInFolder, comparison: Comparison, run: RunFil
       ...{ unfinished, removed, warnings, watched, notWatched },
       ...(commandSpec(map.fn)?.script && {
         blocking: blockingOf(plan),
-        gaps: [...plan.gaps],
+        stop: {
+          answersText: () => answersText(comparison.facts),
+          record: () => recordStop(comparison),
+        },
         scriptCalls: scriptCallStates(comparison),
         hasGrownList: plan.grownLists.size > 0,
       }),
     },
     lines: [counts, ...details],
-    inUpdate: { shown: [counts, ...(isUnchanged ? [] : comparison.calls.warnings)], details },
+    inUpdate:
+      isUnchanged && plan.restored.size === 0
+        ? { shown: [], details: [counts, ...details] }
+        : { shown: [counts, ...(isUnchanged ? [] : comparison.calls.warnings)], details },
   };
 }
 

@@ -1,18 +1,24 @@
 // A rerun is refused before any work if the inputs, the code or the files behind stored results have changed, and
 // the user has not said what to do. `findRefusal` builds that error from the plan. Its message says what changed,
-// which calls are affected, and which options let the user continue.
+// which calls are affected, what computing them would cost, and the commands that answer it. Options that would
+// decide the same are not offered: pasted into a program, they also decide about all later changes.
 import { StaleOutputError } from "@acme/calls";
 import {
+  type Answer,
+  type CallList,
   type CallNamer,
+  callsFor,
   countCalls,
   firstOf,
+  holdsSeveral,
   type Plan,
   planText,
   reasonTexts,
   rerunLimits,
+  type StoredResult,
   type StoredRun,
 } from "@acme/runs";
-import { isInShell, pluralize, spellingFor } from "@acme/runtime/text";
+import { isInShell, pluralize, secondsText, shellQuote, spellingFor } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
 import {
   CodeChangedError,
@@ -20,6 +26,8 @@ import {
   InputsChangedError,
 } from "../errors/map-errors.js";
 import type { MapInFolder } from "../options/compute-options.js";
+import { answerCommand } from "../report/advice.js";
+import { callsWithInputs } from "../report/call-names.js";
 import { displayPath } from "./call-files.js";
 import type { InputsComparison } from "./compare-inputs.js";
 
@@ -28,9 +36,10 @@ export interface RefusalFacts {
   readonly storedRun: StoredRun;
   readonly plan: Plan;
   /** Undefined if the command may change the inputs. */
-  readonly inputs: Pick<InputsComparison, "differences" | "firstChanged"> | undefined;
+  readonly inputs: Pick<InputsComparison, "differences" | "firstChanged" | "identity"> | undefined;
   /** The tables and lists that have changed since the stored inputs were read from them. */
   readonly changedTables: readonly string[];
+  readonly results: ReadonlyMap<number, StoredResult>;
   readonly nameCalls: CallNamer;
   planUpdate(): Plan;
 }
@@ -55,11 +64,10 @@ export function spellChoices({ options: { advice } }: Pick<MapInFolder, "options
 export function findRefusal(facts: RefusalFacts): Error | undefined {
   const { map, storedRun, plan, inputs, changedTables, nameCalls } = facts;
   const { folder } = storedRun.paths;
-  const { acceptChanges } = spellChoices(map);
   if (changedTables.length > 0) {
     const advice =
       "A resume has only the stored inputs: repeat the command that started the run with --update to read " +
-      `them again, or give ${acceptChanges} to go on with the stored ones.`;
+      `them again, or go on with the stored ones after: ${commandFor("accept", facts)}`;
     return new InputsChangedError(
       folder,
       `${firstOf(changedTables, ", ")} changed`,
@@ -67,17 +75,14 @@ export function findRefusal(facts: RefusalFacts): Error | undefined {
       advice,
     );
   }
-  const codeChanges = [...plan.blockingCode.keys()];
+  // Naming the calls adds nothing to a change that concerns them all.
+  const codeChanges = Array.from(plan.blockingCode, ([reason, ids]) =>
+    ids.length < plan.kept ? `${reason}: ${nameCalls(ids)}` : reason,
+  );
   const inputChanges = [...(inputs?.differences ?? []), ...reasonTexts(plan.blocking, nameCalls)];
   if (inputChanges.length > 0) {
     const changes = firstOf([...codeChanges, ...inputChanges], "; ");
-    const keeps = inputs?.differences.length ? undefined : acceptChanges;
-    return new InputsChangedError(
-      folder,
-      changes,
-      inputs?.firstChanged,
-      updateAdvice(facts, keeps),
-    );
+    return new InputsChangedError(folder, changes, inputs?.firstChanged, updateAdvice(facts));
   }
   if (codeChanges.length > 0) {
     const version = {
@@ -85,15 +90,11 @@ export function findRefusal(facts: RefusalFacts): Error | undefined {
       done: countCalls(plan.blockingCode),
       changes: codeChanges,
     };
-    return new CodeChangedError(
-      folder,
-      version,
-      updateAdvice(facts, spellChoices(map).acceptNewCode),
-    );
+    return new CodeChangedError(folder, version, updateAdvice(facts));
   }
   if (plan.doubtful.size > 0) {
     const changes = [...plan.doubtful].map(([reason, calls]) => ({ reason, calls }));
-    const text = `${firstOf(reasonTexts(plan.doubtful, nameCalls), "; ")}. ${doubtAdvice(map, plan.gaps)}`;
+    const text = `${firstOf(reasonTexts(plan.doubtful, nameCalls), "; ")}. ${answersText(facts)}`;
     return new DoubtfulResultsError(
       folder,
       changes,
@@ -109,28 +110,95 @@ export function findRefusal(facts: RefusalFacts): Error | undefined {
   return uncheckedRefusal(facts);
 }
 
-function updateAdvice({ map, planUpdate }: RefusalFacts, keeps: string | undefined): string {
+function updateAdvice(facts: RefusalFacts): string {
+  const { map, plan: planned, nameCalls, planUpdate } = facts;
   const { update, plan, outputDir } = spellChoices(map);
-  const keepHint = keeps ? `${keeps} to keep them, ` : "";
-  if (map.inputs.growing)
-    return `Give ${update} to compute them again, ${keepHint}or another ${outputDir} to start from scratch.`;
-  if (map.inputs.isLazy) return `Give ${keepHint}or another ${outputDir} to start from scratch.`;
+  const doubts = firstOf(reasonTexts(planned.doubtful, nameCalls), "; ");
+  const answers = `${doubts && `Other results may be outdated: ${doubts}. `}${answersText(facts)}`;
+  const afresh = `another ${outputDir} to start from scratch`;
+  if (map.inputs.growing) return `Give ${update} to compute them again, or ${afresh}.\n${answers}`;
+  if (map.inputs.isLazy) return `Give ${afresh}.\n${answers}`;
   return (
-    `Give ${update} to compute what differs (${plan} shows what), ${keepHint}or another ${outputDir} to start ` +
-    `from scratch. With an update: ${planText(planUpdate())}.`
+    `Give ${update} to compute what differs (${plan} shows what), or ${afresh}. ` +
+    `With an update: ${planText(planUpdate())}.\n${answers}`
   );
 }
 
+/** Why the results in question cannot be computed again in this folder, if so. */
+export function redoObstacle({ map, changedTables }: RefusalFacts): string | undefined {
+  if (changedTables.length > 0) return "a resume has only the stored inputs";
+  const isReadOnce = map.inputs.isLazy && !map.inputs.growing;
+  return isReadOnce ? "the results of inputs from a generator cannot be replaced" : undefined;
+}
+
+function commandFor(answer: Answer, { map, storedRun: { paths } }: RefusalFacts): string {
+  const name = holdsSeveral(paths.folder) ? paths.name : undefined;
+  return answerCommand(answer, paths.folder, map.options.advice, name);
+}
+
+/** The cost of the results in question, the commands that answer the stop, and how to avoid the next one. */
+export function answersText(facts: RefusalFacts): string {
+  const { map, plan, results } = facts;
+  const ids = callsFor(plan.blockingCode, plan.blocking, plan.doubtful);
+  if (ids.length === 0)
+    return `To go on with just these inputs, run this again after: ${commandFor("redo", facts)}`;
+  const times = ids.flatMap((id) => results.get(id)?.entry?.ms ?? []);
+  const seconds = (times.reduce((sum, ms) => sum + ms, 0) * ids.length) / times.length / 1_000;
+  const [calls, them] =
+    ids.length === 1 ? ["That call", "it"] : [`These ${ids.length} calls`, "them"];
+  const cost = times.length === 0 ? "" : `${calls} took ${secondsText(seconds)}. `;
+  return [
+    `${cost}To decide just this case, answer in a terminal and run this again:`,
+    ...(redoObstacle(facts) ? [] : [`  to compute ${them} again: ${commandFor("redo", facts)}`]),
+    `  to keep ${them}: ${commandFor("accept", facts)}`,
+    ...grownTableAdvice(facts),
+    ...(plan.doubtful.size === 0 ? [] : gapAdvice(map, [...plan.gaps])),
+  ].join("\n");
+}
+
+function grownTableAdvice({ map, plan: { grownLists } }: RefusalFacts): string[] {
+  const [table] = grownLists;
+  const { advice } = map.options;
+  if (table === undefined) return [];
+  if (advice === "sbatch")
+    return ["Keep them if each still uses the same items, and not their number."];
+  const path = displayPath(table, map.cwd);
+  const separator = /\.(?:tsv|tab)$/i.test(path) ? ', sep="\\t"' : "";
+  const example = {
+    python: `ParallelMap(f, each(pandas.read_csv(${JSON.stringify(path)}${separator})))`,
+    shell: `--input ${shellQuote(path)}`,
+    program: `new ParallelMap(f, readTable(${JSON.stringify(path)}))`,
+  }[advice ?? "program"];
+  return [
+    "Keep them if each call uses only its own row. To avoid this question, pass the row as an argument " +
+      `instead of reading the file in the call: ${example}`,
+  ];
+}
+
 /** @param gaps - why some of the results were not fully observed */
-export function doubtAdvice(map: Pick<MapInFolder, "options">, gaps: Iterable<string>): string {
-  const { redoDoubtful, acceptChanges, needs, makes } = spellChoices(map);
-  const choices = `Give ${redoDoubtful} to compute them again, or ${acceptChanges} to keep them.`;
-  const reasons = [...gaps];
-  if (reasons.length === 0) return choices;
-  return (
-    `${choices} Not all files of the calls were observed (${firstOf(reasons, "; ")}): with their inputs in ` +
-    `${needs} and their outputs in ${makes}, no other file causes a doubt.`
-  );
+function gapAdvice(map: MapInFolder, gaps: readonly string[]): string[] {
+  const { needs, makes } = spellChoices(map);
+  if (gaps.length === 0) return [];
+  return [
+    `Not all files of the calls were observed (${firstOf(gaps, "; ")}): with their inputs in ${needs} and ` +
+      `their outputs in ${makes}, no other file causes a doubt.`,
+  ];
+}
+
+/** Says what the options have accepted. An option that stays in a program would otherwise do so unnoticed. */
+export function acceptedLines(map: MapInFolder, plan: Plan, calls: CallList): string[] {
+  const { acceptChanges, acceptNewCode } = spellChoices(map);
+  const line = (option: string, reasons: Plan["accepted"]) =>
+    reasons.size === 0
+      ? []
+      : `${option} keeps ${pluralize(countCalls(reasons), "result")} despite a change: ` +
+        firstOf(reasonTexts(reasons, callsWithInputs(map, calls)), "; ");
+  const unchecked = map.options.resume?.acceptChanges ? plan.unchecked.length : 0;
+  return [
+    line(acceptChanges, plan.accepted),
+    line(acceptNewCode, plan.acceptedCode),
+    unchecked === 0 ? [] : `${acceptChanges} keeps ${pluralize(unchecked, "result")} unchecked`,
+  ].flat();
 }
 
 function uncheckedRefusal({ map, plan, storedRun }: RefusalFacts): Error | undefined {

@@ -250,6 +250,7 @@ async function lookAtObserved(
 ) {
   let count = 0;
   const accepted = acceptances.flatMap(({ states }) => states);
+  for (const [, path, state] of accepted.filter(isFileDependency)) table.adopt(path, state);
   for (const entries of [observations.entries(), accepted]) {
     for (const entry of entries) {
       if (!isFileDependency(entry) || entry[0] === "contents") continue;

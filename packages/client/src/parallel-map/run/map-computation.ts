@@ -276,7 +276,7 @@ export class MapComputation {
       this.report.end("complete");
       closeError = await this.#tryToClose("complete");
     }
-    reportOutcome(this.ending, closeError);
+    await reportOutcome(this.ending, closeError);
   }
 
   async #runOnCluster(calls: CallDispatcher, stop: AbortSignal): Promise<void> {
@@ -341,7 +341,7 @@ export class MapComputation {
     if (end === "cancelled") throw stopOrLost.reason;
     // Call failures take precedence over a container error, which may have the same cause, such as a full
     // disk.
-    reportOutcome(this.ending, closeError);
+    await reportOutcome(this.ending, closeError);
   }
 
   /** Closes the session, which finishes the container and then releases the run to other processes. */

@@ -27,10 +27,11 @@ export function showWarnings({ session, printer }: RunEnding): void {
 }
 
 /** @throws MapError; the error of closing */
-export function reportOutcome(ending: RunEnding, closeError: DeferredError): void {
+export async function reportOutcome(ending: RunEnding, closeError: DeferredError): Promise<void> {
   const { definition, report, printer, session, dispatcher, onError } = ending;
   const { advice } = definition.options;
-  const { resourceAdvice, warnedText } = dispatcher?.recorder ?? {};
+  const { resourceAdvice } = dispatcher?.recorder ?? {};
+  const warnedText = report.hasComputed ? await dispatcher?.recorder.warnedText() : undefined;
   if (resourceAdvice !== undefined) printer.printResourceAdvice(resourceAdvice);
   if (session !== undefined) printer.printLinksNote(session);
   showWarnings(ending);

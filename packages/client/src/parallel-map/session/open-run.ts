@@ -30,6 +30,7 @@ import {
 import { cleanUpIfEmpty } from "@acme/runtime/files";
 import { awaitInForeground } from "../control/await-stages.js";
 import { takeOverRun } from "../control/take-over.js";
+import { recordStop } from "../rerun/record-stop.js";
 import { addSummaries } from "../rerun/stored-code.js";
 import { defaultSizeWarnings } from "./default-sizes.js";
 import { takeReservedOwner } from "./objects-folder.js";
@@ -112,7 +113,10 @@ async function openWithNewPlan(
 ): Promise<PlannedRun> {
   let proposal = await planRun(map, packed, storedRun);
   const { state, compared } = proposal;
-  if (compared.refusal !== undefined) throw compared.refusal;
+  if (compared.refusal !== undefined) {
+    await recordStop(compared);
+    throw compared.refusal;
+  }
   const isComplete = (one: ProposedPlan) =>
     !needsRevision(one) && one.compared.plan.pending.length === 0;
   const isSettled =

@@ -148,7 +148,7 @@ test("refuses a changed function unless it is accepted, and records each result'
   const fixed = named((x) => x + 0);
   await expect(begin(outputDir, fixed)).rejects.toMatchObject({
     code: "CODE_CHANGED",
-    message: expect.stringMatching(/its source was edited.* acceptNewCode: true/),
+    message: expect.stringMatching(/its source was edited.* accept /s),
   });
   const inputs = zipInputs(fixed as never, [[0, 1, 2, 3, 4]]);
   const options = { outputDir, resume: { acceptNewCode: true } };

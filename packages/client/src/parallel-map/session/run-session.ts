@@ -182,11 +182,12 @@ export class RunSession {
     return this.opened.storedRun.run.inputs.stored;
   }
 
-  /** The plan as text, if an update or redo was requested. */
+  /** The plan as text, if an update or redo was requested, or a stop has been answered. */
   get planLines(): PlanReport["inUpdate"] | undefined {
     const { map, run } = this.#setup;
     const { update, redo } = map.options.resume ?? {};
-    if (!run.planned || !(update || redo)) return undefined;
+    const { givenUp, inputs } = run.planned?.compared.record.answers ?? {};
+    if (!run.planned || !(update || redo || givenUp?.size || inputs?.size)) return undefined;
     return planReport(map, run.planned.compared, run.storedRun.run).inUpdate;
   }
 
@@ -200,7 +201,7 @@ export class RunSession {
     return texts.filter((text) => !this.#shownWarnings.has(text) && this.#shownWarnings.add(text));
   }
 
-  /** Warnings about habits from batch scripts in the code. */
+  /** Warnings about habits from batch scripts in the code, and about the changes that options have accepted. */
   get codeWarnings(): readonly string[] {
     return this.#setup.codeWarnings;
   }

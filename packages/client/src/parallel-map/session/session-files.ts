@@ -332,7 +332,11 @@ export class SessionFiles {
     await this.#storeFoundModules(evidence.observations).catch(() => undefined);
     const { blocking, blockingCode, doubtful } = this.#review(results, files);
     const { update, redoDoubtful } = spellChoices(this.#map);
-    const nameCalls = makeCallsFormatter(scriptArrayIndices(this.#map), storedRun.calls);
+    const nameCalls = makeCallsFormatter(
+      scriptArrayIndices(this.#map),
+      storedRun.calls,
+      this.#map.options.advice,
+    );
     const warn = (state: string, reasons: typeof doubtful, option: string) =>
       reasons.size === 0
         ? []

@@ -18,6 +18,7 @@ import { namesIn } from "@acme/runtime/files";
 import { removeOldRunFolders } from "../control/cleanup.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { checkAmbiguities } from "../rerun/ambiguities.js";
+import { acceptedLines } from "../rerun/refusal.js";
 import type { OwnedRun } from "./open-run.js";
 import { type MapOnDisk, toMapOnDisk } from "./plan-run.js";
 import { warningsOfPlan } from "./run-warnings.js";
@@ -50,7 +51,12 @@ export async function readSessionSetup(
 ): Promise<SessionSetup> {
   const { paths } = run.storedRun;
   const { planned, isNew } = run;
-  const codeWarnings = planned ? checkAmbiguities(map, { compared: planned.compared, isNew }) : [];
+  const codeWarnings = planned
+    ? [
+        ...checkAmbiguities(map, { compared: planned.compared, isNew }),
+        ...acceptedLines(map, planned.compared.plan, planned.compared.calls),
+      ]
+    : [];
   const storedAttributes = run.isNew ? {} : await earlierAttributes(paths.attributes);
   const { inputs_revision: _, ...keptAttributes } = storedAttributes;
   const attributes = {

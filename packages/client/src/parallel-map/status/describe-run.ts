@@ -213,6 +213,7 @@ async function describeRecords(
   const nonHdf5Results = fileResults.filter(
     ({ written }) => !written.file.endsWith(".h5") && !isEmpty(written),
   );
+  const fromPython = argumentColumns?.[0]?.isLabel;
   return {
     folder: paths.folder,
     function: run.function,
@@ -250,12 +251,12 @@ async function describeRecords(
           argumentColumns.map((column) => [column.name, plainEntries(column, count)]),
         )
       : null,
-    ...(argumentColumns?.[0]?.isLabel && { fromPython: true }),
+    ...(fromPython && { fromPython }),
     ...(indices && { fromScript: true }),
     paths: fileResults.map(({ folder, written }) =>
       written.packed ? paths.container : join(folder, written.file),
     ),
-    warnings: [...warningsOf(run), ...warnedLines(counts, storedRun, frontend)],
+    warnings: [...warningsOf(run), ...warnedLines({ ...counts, fromPython }, storedRun, frontend)],
   };
 }
 
@@ -289,7 +290,7 @@ async function resourceAdvice(
   const usages = new CallUsages();
   usages.kills = journal.kills;
   for (const { id, result } of callStates) if (result) usages.set(id, result.entry);
-  const formatCalls = makeCallsFormatter(indices, storedRun.calls);
+  const formatCalls = makeCallsFormatter(indices, storedRun.calls, frontend);
   return (
     (await storedAdvice(usages, storedRun, indices ? "sbatch" : frontend, formatCalls)) ?? null
   );
@@ -305,9 +306,13 @@ function warnedCalls(
   });
 }
 
+type WarnedRun = Pick<RunDescription, "warned" | "calls" | "done" | "failed"> & {
+  readonly fromPython?: boolean | undefined;
+};
+
 /** Returns the line about the calls that warned, or no line if none did. */
 export function warnedLines(
-  { warned, calls, done, failed }: Pick<RunDescription, "warned" | "calls" | "done" | "failed">,
+  { warned, calls, done, failed, fromPython }: WarnedRun,
   { paths }: StoredRun,
   frontend: Frontend,
 ): string[] {
@@ -316,7 +321,7 @@ export function warnedLines(
   for (const call of warned) warnedSummary.add(call);
   const name = holdsSeveral(paths.folder) ? paths.name : undefined;
   const readHint = (id: number) => warningsLogHint(id, paths.folder, frontend, name);
-  return [warnedSummary.text(calls ?? done + failed, readHint, frontend === "python") ?? []].flat();
+  return [warnedSummary.text(calls ?? done + failed, readHint, fromPython) ?? []].flat();
 }
 
 function countOfEarlierCode(results: readonly StoredResult[], { run }: StoredRun): number {
