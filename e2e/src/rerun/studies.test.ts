@@ -69,6 +69,20 @@ test.each(languages)(
   3_600_000,
 );
 
+/** Edits that random studies rarely make in this order. Each would be stale or stop if one condition were dropped. */
+test.each(languages)(
+  "tables that grow, large files and answers: %s",
+  async (language) => {
+    const names = [...editsOf("rows"), ...editsOf("events"), ...editsOf("large"), "undo"];
+    const steps = names.map((name, at) => ({ edits: [{ name, at }], repeats: at % 3 === 1 }));
+    const tally = new Tally();
+    await followStudy({ language, features: ["rows", "events", "large"], steps }, tally);
+    expect([...tally.needlessStops, ...tally.needlessCalls]).toEqual([]);
+    expect(tally.stops).toBeGreaterThan(0);
+  },
+  3_600_000,
+);
+
 /** For each recorder, a feature that nothing else covers, and the languages in which that is so. */
 const recorders: [Recorder, FeatureName, Language[]][] = [
   ["path", "marker", ["shell", "python", "javascript"]],
