@@ -18,6 +18,10 @@ it("shows outdated runs, and waits for earlier stages", { timeout }, (context) =
   expectFrontTests(pythonFor(context), "test_earlier_stages.Views", "test_earlier_stages.Waits"),
 );
 
+it("compares the packages of another environment", { timeout }, (context) =>
+  expectFrontTests(pythonFor(context), "test_other_environment"),
+);
+
 it("shows inputs, results and failed calls as they were", { timeout }, (context) =>
   expectFrontTests(pythonFor(context), "test_table"),
 );

@@ -156,6 +156,34 @@ class Views(Study):
         printed = subprocess.check_output([sys.executable, "-c", look, "word"], env=variables)
         self.assertEqual((json.loads(printed)["outdated"], json.loads(printed)["changes"]), (0, []))
 
+    def test_only_the_entries_of_a_config_that_calls_use_count(self):
+        Path("config.json").write_text('{"gain": 2, "dpi": 100}')
+        Path("study.py").write_text(
+            'import json\nwith open("config.json") as file:\n    CFG = json.load(file)\n'
+            + STUDY.replace("gain * value", "CFG['gain'] * value")
+        )
+        self.one().compute()
+        self.two().compute()
+        Path("config.json").write_text('{"gain": 2,\n "dpi": 300, "colour": "red"}')
+        self.assertEqual([self.counts("runs/one"), self.counts("runs/two")], [(0, 0), (0, 0)])
+        Path("config.json").write_text('{"gain": 3, "dpi": 300}')
+        self.assertEqual([self.counts("runs/one"), self.counts("runs/two")], [(2, 0), (2, 0)])
+        Path("hold.log").touch()
+        sys.modules.pop("study")
+        self.one().detach(update=True)
+        second = self.two().detach(update=True)
+        self.release()
+        self.assertEqual((self.end_of(second)["state"], list(second.results)), ("done", [3, 6]))
+
+    def test_the_run_of_an_executor(self):
+        import study
+
+        with Executor(1, output_dir="runs/one", local=True, progress=False) as pool:
+            list(pool.map(study.clean, SUBJECTS, [1, 1]))
+        self.assertEqual(self.counts("runs/one"), (0, 0))
+        Path("raw/s2").write_text("5")
+        self.assertEqual(self.counts("runs/one"), (1, 0))
+
     def test_a_first_run_warns_after_its_calls(self):
         self.one().compute()
         Path("raw/s1").write_text("5")

@@ -237,6 +237,8 @@ export interface MapDefinition {
    * step of a detached map that waits for earlier stages; see `detached/deferred.ts`.
    */
   readonly comparison?: "view" | "provisional" | "deferred" | undefined;
+  /** Set in a view if the interpreter is only a substitute for that of the run. */
+  readonly hasOtherPython?: boolean;
   /** Set if opening the run waits for earlier stages. */
   readonly foreground?: Foreground | undefined;
   /** Set if this process coordinates a detached run. */

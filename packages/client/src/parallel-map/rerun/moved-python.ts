@@ -13,7 +13,14 @@ import {
   tooManyFiles,
 } from "@acme/calls";
 import { pythonArguments } from "@acme/python";
-import { type Dependency, type FileRecord, type Observations, readSource } from "@acme/runs";
+import {
+  type Dependency,
+  type FileRecord,
+  foldersAbove,
+  type Observations,
+  readSource,
+  type ValueDependency,
+} from "@acme/runs";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { getPickled } from "../../python/python-function.js";
 import type { MapInFolder } from "../options/compute-options.js";
@@ -33,6 +40,14 @@ export function describePython(executable: string, cwd: string): string {
   const build = binary.startsWith(systemFolder) ? "" : ` ${buildOf(binary)}`;
   return `${basename(binary)}${build} in ${displayPath(realPath(dirname(executable)), cwd)}`;
 }
+
+function parsePython(description: string) {
+  const [, name, build, folder] = /^(\S+) (?:(\(build .{6}\)) )?in (.*)$/s.exec(description) ?? [];
+  return { name, build, folder };
+}
+
+const isPythonProgram = (entry: Dependency): entry is ValueDependency =>
+  entry[0] === "program" && /^python[\d.]*$/.test(entry[1]);
 
 interface MoveSources {
   readonly map: MapInFolder;
@@ -57,6 +72,7 @@ export class MovedPython {
   readonly #moves = new Map<number, readonly Move[]>();
   readonly #answers = new Map<string, { readonly places: Move["places"] }>();
   readonly #hasSameModules = new Map<Move, boolean>();
+  #foldersAbove: ReadonlySet<string> | undefined;
 
   constructor(sources: MoveSources) {
     this.#sources = sources;
@@ -72,6 +88,21 @@ export class MovedPython {
       this.#linkedModules(revision).every((path) => isSameModule(path, move)),
     );
   };
+
+  /** Whether a folder held a Python of the run. Its start tests those folders, which may go with the environment. */
+  isAbovePython(folder: string): boolean {
+    const { record, map } = this.#sources;
+    this.#foldersAbove ??= foldersAbove(
+      [...record.revisions.keys()]
+        .flatMap((revision) => this.#entriesOf(revision))
+        .flatMap((entry) => {
+          if (entry[0] === "interpreter")
+            return resolve(map.cwd, parsePython(entry[2]).folder ?? "");
+          return isPythonProgram(entry) ? dirname(`${entry[2]}`) : [];
+        }),
+    );
+    return this.#foldersAbove.has(folder);
+  }
 
   /** Today's state of software that a moved Python has loaded. Undefined for any other. */
   softwareState(path: string): string | undefined {
@@ -125,19 +156,20 @@ export class MovedPython {
   }
 
   #interpreterMove(before: string) {
-    const { options, cwd } = this.#sources.map;
+    const { options, cwd, hasOtherPython } = this.#sources.map;
     const { python: executable } = options;
     if (typeof executable !== "string" || describePython(executable, cwd) === before)
       return undefined;
-    const [, name, build, folder] = /^(\S+) (?:(\(build .{6}\)) )?in (.*)$/s.exec(before) ?? [];
-    if (folder === undefined) return undefined;
+    const { name, build, folder } = parsePython(before);
+    if (folder === undefined || hasOtherPython) return undefined;
     const isSame = (build ?? buildOf(systemFolder + name)) === buildOf(executable);
     return isSame ? { oldFolder: resolve(cwd, folder), executable } : undefined;
   }
 
   /** For a command that runs the `python` of the PATH. */
-  #programMove([kind, name, before]: Dependency, entries: readonly Dependency[]) {
-    if (kind !== "program" || !/^python[\d.]*$/.test(name)) return undefined;
+  #programMove(entry: Dependency, entries: readonly Dependency[]) {
+    if (!isPythonProgram(entry)) return undefined;
+    const [, name, before] = entry;
     const executable = findProgram(name, this.#sources.searchPath ?? "");
     if (executable === undefined || executable === before) return undefined;
     const [, , version = softwareVersion(before)] = entries.find((one) => one[1] === before) ?? [];

@@ -55,7 +55,8 @@ export async function compareStored(
   const { needs, makes, python } = await earlierOptions(paths);
   // The interpreter outlines edited modules. One that another user has named is their code.
   const isOwn = typeof python === "string" && !isOtherUsers(paths.provenance);
-  const interpreter = (isOwn && findInterpreterPath(python)) || findInterpreterPath(true);
+  const own = isOwn ? findInterpreterPath(move?.(python) ?? python) : undefined;
+  const interpreter = own ?? findInterpreterPath(true);
   const inputs = await restoreInputs(storedRun, { move, skipsCode: true }).catch(
     () => unknownInputs,
   );
@@ -63,7 +64,14 @@ export async function compareStored(
     ? relocate(readFrames(paths.inputs), import.meta.url, move)
     : code.frames;
   const compared = await compareRun({
-    map: { fn, inputs, cwd, options: { needs, makes, python: interpreter }, comparison: "view" },
+    map: {
+      fn,
+      inputs,
+      cwd,
+      options: { needs, makes, python: interpreter },
+      comparison: "view",
+      hasOtherPython: own === undefined,
+    },
     ...{ code, state, inputs: { frames, facts: run.inputs } },
     calls: calls.filter(({ result }) => result !== undefined),
     redoesAll: false,

@@ -63,6 +63,7 @@ export function lookAtToday(sources: TodaySources): Today {
   const readValue: Today["value"] = (kind, name) => {
     const moved = kind === "software" ? sources.movedPython.softwareState(name) : undefined;
     if (moved !== undefined) return moved;
+    if (kind === "path" && sources.movedPython.isAbovePython(name)) return undefined;
     if (settings.isUnknown && isOfProgram(kind, name)) return undefined;
     if (kind === "variable") return variableState(name, program.variables);
     if (kind === "setting") return settings.ofSomeCalls && (settings.ofSomeCalls[name] ?? "");
