@@ -118,7 +118,7 @@ const shared = {
   ],
   analyses: [
     ...["astropy", "cloudpickle", "duckdb", "h5netcdf", "h5py", "matplotlib", "mne", "nilearn"],
-    ...["numba", "pandas", "polars", "scikit-learn", "statsmodels", "xarray"],
+    ...["numba", "pandas", "polars", "pyyaml", "scikit-learn", "statsmodels", "xarray"],
   ],
   pools: [
     ...["adaptive", "cloudpickle", "cma", "dask", "deap", "dynesty", "emcee", "lmfit", "networkx"],

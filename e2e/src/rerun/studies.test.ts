@@ -2,17 +2,14 @@
 // edit. The seeded studies are Python functions, JavaScript functions and scripts, made of random features.
 //
 // A call or stop that changes nothing is cautious if the rules demand it, and otherwise needless.
+
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { firstInCi, isSoak } from "../soak-mode.js";
 import { followStudy, StaleError, type Study, Tally } from "./fixtures/study.js";
-import {
-  type FeatureName,
-  featureOf,
-  featuresIn,
-  type Language,
-  leavesFiles,
-} from "./fixtures/study-features.js";
+import { configFeatures } from "./fixtures/study-configs.js";
+import type { Language } from "./fixtures/study-feature.js";
+import { type FeatureName, featureOf, featuresIn, leavesFiles } from "./fixtures/study-features.js";
 import { editsOf, generalEdits } from "./fixtures/study-folder.js";
 import type { Recorder } from "./fixtures/study-recorders.js";
 
@@ -83,6 +80,18 @@ test.each(languages)(
   3_600_000,
 );
 
+test.each(firstInCi(1, Object.keys(configFeatures) as FeatureName[]))(
+  "each edit of a config repeats just the calls that use it: %s",
+  async (feature) => {
+    const tally = new Tally();
+    const edits = firstInCi(2, editsOf(feature));
+    const steps = edits.map((name) => ({ edits: [{ name, at: 1 }], repeats: false }));
+    await followStudy({ language: "python", features: [feature], steps }, tally);
+    expect([...tally.needlessStops, ...tally.needlessCalls]).toEqual([]);
+  },
+  3_600_000,
+);
+
 /** For each recorder, a feature that nothing else covers, and the languages in which that is so. */
 const recorders: [Recorder, FeatureName, Language[]][] = [
   ["path", "marker", ["shell", "python", "javascript"]],
@@ -102,6 +111,9 @@ const recorders: [Recorder, FeatureName, Language[]][] = [
   ["output", "left", ["python", "javascript"]],
   ["cache", "stored", languages],
   ["settings", "pointed", ["python", "shell"]],
+  ["settings", "lookups", ["python"]],
+  ["file", "reopened", ["python"]],
+  ["file", "staged", languages],
   ["snapshot", "unobserved", languages],
   ["settings", "variable", ["shell"]],
 ];

@@ -160,7 +160,7 @@ async function compareCalls(input: ComparisonInput) {
   const foundCodeFiles = runsStoredModules(map)
     ? noCodeFiles
     : codeFiles(map.fn, input.code.frames, input.inputs.frames);
-  const configs = new MapConfigs(map, storedRun.paths, foundCodeFiles, record);
+  const configs = new MapConfigs(map, storedRun, foundCodeFiles, record);
   const earlier = earlierArguments({ ...input, pickled, configs, record, code: foundCodeFiles });
   const calls = await compareInputs(map, input.inputs, { storedRun, move, pickled, earlier });
   return { pickled, record, foundCodeFiles, configs, calls };

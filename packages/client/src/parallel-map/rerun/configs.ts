@@ -6,10 +6,13 @@ import { join, resolve } from "node:path";
 import type { ConfigTree, ProgramConfigs } from "@acme/protocol";
 import {
   type FileRecord,
+  type Move,
+  moveBetween,
   type RunPaths,
   readSource,
   rerunLimits,
   type Source,
+  type StoredRun,
   stampOf,
   type ValueDependency,
   variablesName,
@@ -27,11 +30,11 @@ const parsedMark = "/(parsed)";
 
 export const isParsedFile = (path: string): boolean => path.endsWith(parsedMark);
 
-/** The files that the modules of a run's last plan parse. */
-export const parsedFiles = ({ watched }: FileRecord): string[] =>
-  (watched?.sources ?? []).flatMap(([path]) =>
-    isParsedFile(path) ? path.slice(0, -parsedMark.length) : [],
-  );
+/** The files that the modules of a run's last plan parse. The record of a copied project also has the original's. */
+export function parsedFiles({ watched }: FileRecord, move: Move | undefined): string[] {
+  const paths = (watched?.sources ?? []).map(([path]) => path).filter(isParsedFile);
+  return [...new Set(paths.map((path) => (move?.(path) ?? path).slice(0, -parsedMark.length)))];
+}
 
 const filePrefix = "file ";
 export const argumentPrefix = "argument ";
@@ -54,14 +57,15 @@ export class MapConfigs {
   readonly #cwd: string;
   readonly #today = new Map<string, Source | undefined>();
 
-  constructor(map: MapInFolder, paths: RunPaths, code: CodeFiles, record: FileRecord) {
+  constructor(map: MapInFolder, { run, paths }: StoredRun, code: CodeFiles, record: FileRecord) {
     this.#paths = paths;
     this.#cwd = map.cwd;
     for (const [name, value] of programTexts(map)) {
       const bytes = Buffer.from(JSON.stringify(value));
       this.#today.set(name, { path: "", bytes, sha256: hash("sha256", bytes) });
     }
-    const parsed = runsStoredModules(map) ? parsedFiles(record) : (code.parsed ?? []);
+    const move = moveBetween(run.place?.cwd, map.cwd);
+    const parsed = runsStoredModules(map) ? parsedFiles(record, move) : (code.parsed ?? []);
     // The program of a growing map may import a module again between two calls.
     for (const path of map.inputs.growing ? [] : parsed) this.stateOf(this.#nameOfFile(path));
     const present = [...this.#today].flatMap(([name, one]) => (one ? { name, one } : []));

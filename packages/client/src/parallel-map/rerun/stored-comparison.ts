@@ -146,10 +146,8 @@ async function recallModules(fn: AnyFunction, storedRun: StoredRun, cwd: string)
   if (target === undefined) return;
   const scripts = present.filter((path) => path !== sourceFile(target) && table.latest(path));
   const modules = scripts.map((path) => ({ path, isNeighbour: true }));
-  // The record of a copied project also has the paths of the original.
-  const isOriginal = (path: string) => (moveBetween(place?.cwd, cwd)?.(path) ?? path) !== path;
   modulesByTarget.set(target, {
     modules,
-    parsed: parsedFiles(record).filter((one) => !isOriginal(one)),
+    parsed: parsedFiles(record, moveBetween(place?.cwd, cwd)),
   });
 }

@@ -477,7 +477,7 @@ export class SessionFiles {
       results: this.#keyByTaskId(results),
       record: this.record,
       code: this.#codeFiles,
-      configs: new MapConfigs(this.#map, this.#run.storedRun.paths, this.#codeFiles, this.record),
+      configs: new MapConfigs(this.#map, this.#run.storedRun, this.#codeFiles, this.record),
       activeUntilMs: Number.POSITIVE_INFINITY,
       hasEndedCalls,
       hashOnWorkers: undefined,
