@@ -9,6 +9,7 @@ import {
   givenFolder,
   inputsIn,
   listsIn,
+  moveBetween,
   NoRunError,
   type Observations,
   type Ownership,
@@ -118,7 +119,8 @@ async function unobservedInputs(own: StoredRun, observations: Observations, cwd:
   const record = await FileRecord.read(own, cwd);
   const { revisions, table } = record;
   const hasGaps = observations.hasGaps() || [...revisions.values()].some(({ gap }) => gap);
-  return [...parsedFiles(record), ...(hasGaps ? table.entries().map(([path]) => path) : [])];
+  const parsed = parsedFiles(record, moveBetween(own.run.place?.cwd, cwd));
+  return [...parsed, ...(hasGaps ? table.entries().map(([path]) => path) : [])];
 }
 
 /** Whether all calls that were submitted to a growing map have ended. Its journal is written with a delay. */
