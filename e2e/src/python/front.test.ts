@@ -98,7 +98,9 @@ it("keeps workers warm, and sends calls in batches", { timeout: 300_000 }, (cont
 
 const edits = onlyInCi("test_module_edits.ModuleEdits", "test_a_function_as_an_argument");
 
-const equalCode = [isSoak ? "test_equal_code" : "test_equal_code.Reloads"];
+const equalCode = isSoak
+  ? ["test_equal_code"]
+  : ["test_equal_code.Reloads", "test_equal_code.LocalNames"];
 
 it("keeps results through edits that cannot matter", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), ...edits, ...equalCode),

@@ -51,6 +51,8 @@ export interface PickledFunction {
   readonly packages?: readonly string[] | undefined;
   /** The variables and attributes that the function's code names. Absent up to version 0.5.0. */
   readonly names?: readonly string[] | undefined;
+  /** The digests of its functions, by a key that ignores the names of local variables. Only Python reads them. */
+  readonly spellings?: Readonly<Record<string, readonly string[]>> | undefined;
   /** Strings in the function's code that look like names of environment variables. */
   readonly variableNames?: readonly string[] | undefined;
   /**

@@ -304,15 +304,17 @@ class ParallelMap:
         place = self._place(given)
         folder = place.get("outputDir")
         earlier = earlier_children(folder, self._name) or (self._children if is_here else None)
+        has_run = folder and os.path.exists(os.path.abspath(os.path.expanduser(folder)))
+        stored = connection.ask({"op": "stored", **place}, Display()) if has_run else None
         with rewound(earlier):
             pickled = PickledMap.of(self.func, self._name, calls, initializer_of(given))
+            pickled = pickled.spelled_like(stored)
             if self._splits_generators:
                 pickled.split_generators(earlier)
             if given.get("write_worker_results", True) and not is_here:
                 pickled.add_configs()
-            # A folder that does not exist yet holds no run of an earlier release.
-            if folder and os.path.exists(os.path.abspath(os.path.expanduser(folder))):
-                pickled.continue_from(connection.ask({"op": "stored", **place}, Display()), folder)
+            if folder:
+                pickled.continue_from(stored, folder)
             if not is_here:
                 pickled.surroundings.refuse_differences()
         return pickled

@@ -11,6 +11,7 @@ from test_surroundings import InNotebook
 
 from acme_js import AcmeError
 from acme_js._fingerprints._fingerprint import Fingerprints
+from acme_js._fingerprints._spellings import Spellings
 from acme_js._migrations._rules_0_6 import RulesOfIdentity
 from acme_js._program import _setters
 from acme_js._program._surroundings import Surroundings
@@ -27,6 +28,7 @@ def helper(): return 3
 TABLE, FROZEN, SPACE, MODE = {"a": [1], "b": 2}, Config(), types.SimpleNamespace(a=1), Mode.FAST
 def is_config(value): return isinstance(value, Config)
 """
+HELPERS = "import sys\ndef peek(): return sys._getframe(1).f_locals"
 
 
 class ProvisionalCompleterWarning(FutureWarning):
@@ -73,6 +75,54 @@ class Reloads(WithModules):
         ):
             with self.subTest(case):
                 self.assertIn(f"analysis.{name}", self.changes(*case))
+
+
+class LocalNames(InNotebook):
+    def spellings(self, *lines):
+        self.cell(*lines)
+        found = Fingerprints()
+        found.parts({"f": self.main.f})
+        return Spellings(found, ())
+
+    def is_excused(self, body, old="tmp", new="root"):
+        text = f"def f(x, t=0):\n    tmp = x + 1; b = 2\n    {body}"
+        before = self.spellings(HELPERS, text).digests()
+        return bool(self.spellings(text.replace(old, new)).renamed_since(before))
+
+    def test_a_renamed_variable_is_no_change(self):
+        for body in ("return tmp * b", "return [tmp + b + one for one in x], x.data"):
+            self.assertTrue(self.is_excused(body))
+            self.assertTrue(self.is_excused(body, "tmp", "a"))
+
+    def test_names_that_can_matter(self):
+        for case in (
+            ("return tmp - b", "tmp - b", "b - tmp"),
+            ("return tmp - b", "tmp", "b"),
+            ("return tmp", "t=0", "u=0"),
+            ("return [tmp for tmp in x], lambda: G", "tmp", "G"),
+            ("return (lambda tmp: tmp)(**x)",),
+            ("return f'{tmp=}'",),
+            ("return locals()",),
+            ("return x.query(t)",),
+            ("return peek()",),
+            ("return fit('y ~ I(x * t' 'mp)')",),
+        ):
+            with self.subTest(case):
+                self.assertFalse(self.is_excused(*case))
+
+
+class RenamedInRun(InNotebook):
+    def test_results_and_their_classes_stay(self):
+        text = "import os\nclass A:\n  def m(self): tmp = 2; return tmp\n"
+        text += "def f(a): tmp = a.m(); return tmp, os.urandom(8), A()"
+        self.cell(text)
+        [(_, first, _)] = self.results([self.main.A()])
+        for name in ("tmp", "root", "other"):
+            self.cell(text.replace("tmp", name))
+            [(_, again, made)] = self.results([self.main.A()])
+            self.assertEqual((again, type(made)), (first, self.main.A))
+        self.cell(text.replace("2", "3"))
+        self.assertEqual(self.results([self.main.A()], update=True)[0][0], 3)
 
 
 class EarlierRuns(WithModules):

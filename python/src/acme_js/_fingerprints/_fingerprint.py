@@ -37,6 +37,8 @@ DETAILS_MAX = 5000
 _READS_DOCSTRINGS = {"__doc__", "getdoc", "model_json_schema"}
 _READS_HINTS = {"__annotations__", "annotation", "get_annotations", "get_type_hints"}
 
+Renamed = Mapping[types.CodeType, str]
+
 
 @dataclasses.dataclass
 class Fingerprint:
@@ -55,6 +57,7 @@ class Fingerprints:
     ``ignored_effort`` names parts of estimators that do not count: see ``_estimators.py``.
     Without ``knows_sharing``, locks and shared memory are treated like any other value.
     ``like`` has seen the same values, whose arrays then need not be hashed again.
+    ``renamed`` has the digests that some functions keep: see ``_spellings.py``.
     """
 
     def __init__(
@@ -62,7 +65,9 @@ class Fingerprints:
         ignored_effort: frozenset[str] = frozenset(),
         knows_sharing: bool = True,
         like: Fingerprints | None = None,
+        renamed: Renamed | None = None,
     ) -> None:
+        self._renamed = renamed or {}
         self.ignored_effort, self.knows_sharing = ignored_effort, knows_sharing
         #: The members of ``ignored_effort`` that occurred in this map's estimators.
         self.dropped_effort: set[str] = set()
@@ -80,6 +85,8 @@ class Fingerprints:
         self.imported: dict[int, Any] = {}
         #: The ids of those functions and modules that an object or an argument holds.
         self.held: set[int] = set()
+        #: The code of those functions by value that are the user's.
+        self.users_codes: list[types.CodeType] = []
         #: All global and attribute names in the user's code, and the global names alone.
         self.mentioned: set[str] = set()
         self.global_names: set[str] = set()
@@ -192,12 +199,13 @@ class Fingerprints:
 
     def of_code(self, code: types.CodeType, is_users: bool) -> str:
         if id(code) not in self._digests:
-            self._digests[id(code)] = code, _bytecode.digest(code)
+            self._digests[id(code)] = code, self._renamed.get(code) or _bytecode.digest(code)
             if is_users:
                 self._note_code(code)
         return self._digests[id(code)][1]
 
     def _note_code(self, code: types.CodeType) -> None:
+        self.users_codes.append(code)
         self.sources.add(code.co_filename)
         self.global_names.update(definitions.global_names(code))
         for inner in definitions.nested_codes(code):

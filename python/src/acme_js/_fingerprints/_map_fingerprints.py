@@ -19,7 +19,7 @@ from _acme.joblib_call import JoblibCall
 from acme_js._arguments import Calls
 from acme_js._fingerprints import _estimators
 from acme_js._fingerprints._digests import joined
-from acme_js._fingerprints._fingerprint import Fingerprint, Fingerprints
+from acme_js._fingerprints._fingerprint import Fingerprint, Fingerprints, Renamed
 from acme_js._user_code import _bytecode
 from acme_js._user_code._reach import Reach
 
@@ -111,12 +111,12 @@ class MapFingerprints:
                 self.references[name].append(f"#{joined([name, *others])}")
 
 
-def fingerprint_map(definition: MapDefinition) -> MapFingerprints:
+def fingerprint_map(definition: MapDefinition, renamed: Renamed | None = None) -> MapFingerprints:
     """Fingerprints a map by today's rules."""
     # Ignore timings and n_jobs only for joblib, since other maps may compare estimators' speed.
     if type(definition.function) is not JoblibCall:
-        return MapFingerprints(definition, Fingerprints())
-    found = Fingerprints(ignored_effort=_estimators.EFFORT)
+        return MapFingerprints(definition, Fingerprints(renamed=renamed))
+    found = Fingerprints(_estimators.EFFORT, renamed=renamed)
     whole = MapFingerprints(definition, found)
     if not found.dropped_effort:
         return whole
@@ -124,7 +124,7 @@ def fingerprint_map(definition: MapDefinition) -> MapFingerprints:
     read = _estimators.effort_read_by(reach.functions)
     if read.isdisjoint(found.dropped_effort):
         return whole
-    return MapFingerprints(definition, Fingerprints(ignored_effort=_estimators.EFFORT - read))
+    return MapFingerprints(definition, Fingerprints(_estimators.EFFORT - read, renamed=renamed))
 
 
 def _literal(value: Any) -> str | None:

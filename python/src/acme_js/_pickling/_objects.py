@@ -15,7 +15,9 @@ from typing import Any
 from _acme.randomness import generators, global_generators
 from acme_js._arguments import Calls
 from acme_js._fingerprints._configs import describe_configs
+from acme_js._fingerprints._fingerprint import Renamed
 from acme_js._fingerprints._map_fingerprints import MapDefinition, fingerprint_map
+from acme_js._fingerprints._spellings import Spellings, kept_digests
 from acme_js._fingerprints._variables import Separated, separated
 from acme_js._generators import Children, SharedGenerators, key_of_call, with_states
 from acme_js._migrations import _adoption
@@ -34,9 +36,14 @@ class PickledMap:
     """A fingerprinted map. ``initializer`` is a pair: a function or None, and its arguments."""
 
     def __init__(
-        self, function: Callable[..., Any], name: str, calls: Calls, initializer: tuple[Any, Any]
+        self,
+        function: Callable[..., Any],
+        name: str,
+        calls: Calls,
+        initializer: tuple[Any, Any],
+        renamed: Renamed | None = None,
     ) -> None:
-        self._map = fingerprint_map(MapDefinition(function, name, calls, initializer))
+        self._map = fingerprint_map(MapDefinition(function, name, calls, initializer), renamed)
         self.found = found = self._map.found
         #: None if calls get plain copies of generators, as joblib's do.
         self.generators: SharedGenerators | None = None
@@ -63,6 +70,16 @@ class PickledMap:
         pickled = cls(function, name, calls, initializer)
         is_outdated = pickled.found.users_modules.are_outdated()
         return cls(function, name, calls, initializer) if is_outdated else pickled
+
+    def spelled_like(self, stored: dict[str, Any] | None) -> PickledMap:
+        """Returns the map with a run's digests for functions whose variables were only renamed."""
+        renamed = self._spellings.renamed_since(stored.get("spellings", {})) if stored else {}
+        kept_digests.update(renamed)
+        return PickledMap(*self.definition, renamed) if renamed else self
+
+    @functools.cached_property
+    def _spellings(self) -> Spellings:
+        return Spellings(self.found, self.surroundings.state.reach.names)
 
     @property
     def definition(self) -> MapDefinition:
@@ -93,6 +110,7 @@ class PickledMap:
             "pinned": list(found.users_modules.pinned),
             "packages": found.packages(initializer[0]),
             "names": found.names(),
+            "spellings": self._spellings.digests(),
             "variableNames": sorted(found.variable_names),
             "settings": self.surroundings.call_settings(),
             "folder": "",

@@ -22,6 +22,7 @@ import numpy
 from _acme.storing.returned import IN_FILE
 from acme_js._errors import AcmeError
 from acme_js._fingerprints._fingerprint import Fingerprints
+from acme_js._fingerprints._spellings import kept_digests
 from acme_js._migrations import _fingerprint_0_3
 from acme_js._pickling._archive import sent_classes
 from acme_js._results._value_files import handed_over, stored_parts
@@ -41,6 +42,10 @@ class Values:
     @functools.cached_property
     def fingerprints(self) -> Fingerprints:
         return Fingerprints()
+
+    @functools.cached_property
+    def renamed_fingerprints(self) -> Fingerprints:
+        return Fingerprints(renamed=kept_digests)
 
     @functools.cached_property
     def former_fingerprints(self) -> _fingerprint_0_3.Fingerprints:
@@ -146,6 +151,7 @@ class _Unpickler(pickle.Unpickler):
             with contextlib.suppress(TypeError):
                 if isinstance(one, type) and (
                     values.fingerprints.of_definition(one).digest == fingerprint
+                    or values.renamed_fingerprints.of_definition(one).digest == fingerprint
                     or values.former_fingerprints.of_definition(one) == fingerprint
                 ):
                     self._own.append(one)

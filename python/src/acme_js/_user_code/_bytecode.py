@@ -13,6 +13,8 @@ import re
 import types
 from typing import Any
 
+from _acme.indexing.local_names import private_locals
+
 #: Opcodes to ignore. Python compiles ``math.sqrt(x)`` as a method call in a cell, but with
 #: ``PUSH_NULL`` in a script that imports ``math``. The others depend on line breaks and code
 #: length.
@@ -20,11 +22,25 @@ _WITHOUT_EFFECT = {"PUSH_NULL", "NOP", "EXTENDED_ARG", "NOT_TAKEN"}
 _FLAGS = inspect.CO_VARARGS | inspect.CO_VARKEYWORDS | inspect.CO_GENERATOR
 _FLAGS |= inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _JUMPS = {*dis.hasjrel, *dis.hasjabs}
-_NAMED = {*dis.hasname, *dis.haslocal, *dis.hasfree}
+_OF_LOCALS = {*dis.haslocal, *dis.hasfree}
+#: These come in the alphabetical order of the variables, and follow from the other instructions.
+_OF_CELLS = {"MAKE_CELL", "LOAD_CLOSURE"}
+
+#: The variables whose names do not count. Each gets a number when it first occurs.
+_Numbers = dict[str, int | None]
 
 
 def digest(code: types.CodeType) -> str:
-    steps = _steps(code)
+    return _digest(code, {})
+
+
+def digest_without_locals(code: types.CodeType) -> str:
+    """Is also the same after the renaming of a variable among ``private_locals``."""
+    return _digest(code, dict.fromkeys(private_locals(code)))
+
+
+def _digest(code: types.CodeType, numbers: _Numbers) -> str:
+    steps = _steps(code, numbers)
     offsets = [offset for offset, _, _ in steps]
 
     def position(offset: int) -> int:
@@ -39,36 +55,45 @@ def digest(code: types.CodeType) -> str:
         for one in getattr(dis.Bytecode(code), "exception_entries", ())
     ]
     counts = (code.co_argcount, code.co_posonlyargcount, code.co_kwonlyargcount)
-    whole = (code.co_varnames, counts, code.co_flags & _FLAGS, handlers, described)
+    names = tuple(one for one in code.co_varnames if one not in numbers)
+    whole = (names, counts, code.co_flags & _FLAGS, handlers, described)
     return hashlib.sha256(ascii(whole).encode()).hexdigest()
 
 
-def _steps(code: types.CodeType) -> list[tuple[int, str, Any]]:
+def _steps(code: types.CodeType, numbers: _Numbers) -> list[tuple[int, str, Any]]:
     """The offset, name and argument of each instruction that has an effect."""
     steps: list[tuple[int, str, Any]] = []
     for step in dis.get_instructions(code):
         name = step.opname.replace("_BORROW", "").replace("LOAD_METHOD", "LOAD_ATTR")
-        if name in _WITHOUT_EFFECT:
+        if name in _WITHOUT_EFFECT or (numbers and name in _OF_CELLS):
             continue
         if name == "STORE_NAME" and step.argval in ("__firstlineno__", "__doc__"):
             steps.pop()
         elif step.opcode in dis.hasconst:
-            steps.append((step.offset, name, _constant(code.co_consts[step.arg or 0])))
+            steps.append((step.offset, name, _constant(code.co_consts[step.arg or 0], numbers)))
         elif step.opcode in dis.haslocal and isinstance(step.argval, tuple):
             # Python 3.13 joins two instructions if they are on one line.
             halves = zip(re.findall("[A-Z]+_FAST", name), step.argval, strict=True)
-            steps += [(step.offset, half, variable) for half, variable in halves]
+            steps += [(step.offset, half, _numbered(one, numbers)) for half, one in halves]
+        elif step.opcode in _OF_LOCALS:
+            steps.append((step.offset, name, _numbered(step.argval, numbers)))
         else:
-            is_resolved = step.opcode in _NAMED or step.opcode in _JUMPS
+            is_resolved = step.opcode in dis.hasname or step.opcode in _JUMPS
             steps.append((step.offset, name, step.argval if is_resolved else step.arg))
     return steps
 
 
-def _constant(value: Any) -> str:
+def _numbered(name: str, numbers: _Numbers) -> str | int | None:
+    if name in numbers and numbers[name] is None:
+        numbers[name] = sum(one is not None for one in numbers.values())
+    return numbers.get(name, name)
+
+
+def _constant(value: Any, numbers: _Numbers) -> str:
     if isinstance(value, types.CodeType):
-        return f"{value.co_name} {digest(value)}"
+        return f"{value.co_name} {_digest(value, numbers)}"
     if isinstance(value, frozenset):
-        return f"set {sorted(map(_constant, value))}"
+        return f"set {sorted(_constant(one, numbers) for one in value)}"
     return hex(value) if type(value) is int else ascii(value)
 
 
