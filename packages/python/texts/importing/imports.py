@@ -19,13 +19,13 @@ import itertools
 import os
 import pathlib
 import sys
-import threading
 import types
-import warnings
 from collections.abc import Iterator
 from importlib.machinery import ModuleSpec, PathFinder
 from typing import Any
 
+from _acme.indexing import syntax
+from _acme.indexing.index import Index, index_of
 from _acme.indexing.parsed_files import files_parsed_by
 
 IMPORT_FUNCTIONS = ("import_module", "__import__")
@@ -41,11 +41,6 @@ PATH_ATTRIBUTES = {
     *("Path", "parent", "parents", "resolve", "absolute", "cwd", "home", "with_name"),
 }
 PATH_MODULES = {"os": os, "os.path": os.path, "pathlib": pathlib}
-
-#: Caches each file's text and relevant AST nodes, since a kernel searches before every map.
-_parsed: dict[str, tuple[str | bytes, list[ast.AST]]] = {}
-#: ``catch_warnings`` restores the wrong filters if two threads overlap in it.
-_parsing = threading.Lock()
 
 
 class Search:
@@ -154,8 +149,8 @@ class Search:
     def _imported_by(self, path: str, package: str | None) -> Iterator[str]:
         try:
             text = self._stored.texts.get(path) or pathlib.Path(path).read_bytes()
-            nodes = _followed_nodes(text, path)
-        except (OSError, SyntaxError, ValueError, RecursionError):
+            nodes = _followed_nodes(index_of(text))
+        except OSError:
             # Skip the file. Python reports the problem if a call ever imports it.
             return
         scope: dict[str, Any] = {"__builtins__": {}, "__file__": path, "str": str}
@@ -191,24 +186,20 @@ def _folder_finder(folder: str) -> Any:
     return None
 
 
-def _followed_nodes(text: str | bytes, path: str) -> list[ast.AST]:
-    with _parsing:
-        if path not in _parsed or _parsed[path][0] != text:
-            with warnings.catch_warnings():
-                warnings.simplefilter("ignore")
-                nodes: list[Any] = list(filter(_is_followed, ast.walk(ast.parse(text, path))))
-            nodes.sort(key=lambda one: (one.lineno, one.col_offset))
-            _parsed[path] = text, nodes
-        return _parsed[path][1]
+@functools.lru_cache(syntax.TEXTS_MAX)
+def _followed_nodes(index: Index) -> list[Any]:
+    """They are cached, since a kernel searches before every map."""
+    nodes: list[Any] = list(filter(_is_followed, index.nodes))
+    return sorted(nodes, key=lambda one: (one.lineno, one.col_offset))
 
 
 def _is_followed(node: ast.AST) -> bool:
     """Whether a node may import a module, change ``sys.path``, or assign a folder's name."""
     if isinstance(node, ast.Call):
-        return _called(node) in (*IMPORT_FUNCTIONS, *LIST_METHODS)
+        return syntax.last_name(node.func) in (*IMPORT_FUNCTIONS, *LIST_METHODS)
     if isinstance(node, (ast.Assign, ast.AugAssign)):
         return _is_plain(node.value)
-    return isinstance(node, (ast.Import, ast.ImportFrom))
+    return isinstance(node, syntax.IMPORTS)
 
 
 def _root_of(path: str, spec: ModuleSpec) -> str:
@@ -218,40 +209,27 @@ def _root_of(path: str, spec: ModuleSpec) -> str:
 
 
 def _names_in(node: ast.AST, package: str | None) -> list[str]:
-    if isinstance(node, ast.Import):
-        return [alias.name for alias in node.names]
-    if isinstance(node, ast.ImportFrom):
-        base = importlib.util.resolve_name("." * node.level + (node.module or ""), package)
-        # Names imported from a package may be submodules.
-        return [base, *(f"{base}.{alias.name}" for alias in node.names)]
-    if isinstance(node, ast.Call) and _called(node) in IMPORT_FUNCTIONS:
+    if isinstance(node, ast.Call) and syntax.last_name(node.func) in IMPORT_FUNCTIONS:
         name = node.args[0] if node.args else None
         if isinstance(name, ast.Constant) and isinstance(name.value, str) and name.value:
             return [importlib.util.resolve_name(name.value, package)]
-    return []
-
-
-def _called(node: ast.Call) -> str:
-    return str(getattr(node.func, "attr", None) or getattr(node.func, "id", ""))
+    return syntax.imported_modules(node, package)
 
 
 def _follow_paths(node: ast.AST, scope: dict[str, Any], path: list[str]) -> None:
     """Repeats what a statement does to ``sys.path``, or to a variable that may hold a folder."""
     modules = {**PATH_MODULES, "sys": types.SimpleNamespace(path=path)}
-    if isinstance(node, ast.Import):
-        for alias in node.names:
-            name = alias.name if alias.asname else alias.name.partition(".")[0]
-            if name in modules:
-                scope[alias.asname or name] = modules[name]
-    elif isinstance(node, ast.ImportFrom) and node.module in modules:
-        for alias in node.names:
-            if alias.name in PATH_ATTRIBUTES:
-                scope[alias.asname or alias.name] = getattr(modules[node.module], alias.name)
-    elif isinstance(node, ast.Assign) and isinstance(node.targets[0], ast.Name):
+    for name, origin in syntax.bindings(node):
+        module, _, member = origin.rpartition(".")
+        if origin in modules:
+            scope[name] = modules[origin]
+        elif module in modules and member in PATH_ATTRIBUTES:
+            scope[name] = getattr(modules[module], member)
+    if isinstance(node, ast.Assign) and isinstance(node.targets[0], ast.Name):
         scope[node.targets[0].id] = _value(node.value, scope)
     elif isinstance(node, ast.AugAssign) and _value(node.target, scope) is path:
         path.extend(map(os.fspath, _value(node.value, scope)))
-    elif isinstance(node, ast.Call) and _called(node) in LIST_METHODS:
+    elif isinstance(node, ast.Call) and syntax.last_name(node.func) in LIST_METHODS:
         if isinstance(node.func, ast.Attribute) and _value(node.func.value, scope) is path:
             getattr(path, node.func.attr)(*(_value(one, scope) for one in node.args))
 

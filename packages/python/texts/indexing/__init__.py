@@ -1,1 +1,1 @@
-"""The index of what the user's modules and cells define and use, and the readers of it."""
+"""The index of what the user's modules and cells define and use. Start at ``index.py``."""

@@ -20,6 +20,8 @@ from typing import Any
 
 import numpy
 
+from _acme.indexing.index import index_of
+
 BRIEF_CHARS = 80
 #: A detailed description shows this many entries of a collection, down to this depth.
 ENTRIES = 12
@@ -189,16 +191,9 @@ def _function(function: types.FunctionType, depth: int) -> str:
 
 def _lambda_source(code: types.CodeType) -> str | None:
     source = "".join(linecache.getlines(code.co_filename))
-    found = [one for one in _lambdas_in(source) if one.lineno == code.co_firstlineno]
+    in_line = index_of(source).definitions.get(code.co_firstlineno, ())
+    found = [one for one in in_line if isinstance(one, ast.Lambda)]
     if len(found) > 1 and hasattr(code, "co_positions"):
         starts = {(line, column) for line, _, column, _ in code.co_positions()}
         found = [one for one in found if (one.body.lineno, one.body.col_offset) in starts]
     return ast.unparse(found[0]) if len(found) == 1 else None
-
-
-@functools.lru_cache(maxsize=8)
-def _lambdas_in(source: str) -> list[ast.Lambda]:
-    try:
-        return [node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Lambda)]
-    except SyntaxError:
-        return []

@@ -7,7 +7,6 @@ names in the source code; start at its ``may_be_stored`` and ``is_left_to_worker
 
 from __future__ import annotations
 
-import ast
 import collections
 import datetime
 import dis
@@ -20,30 +19,22 @@ import types
 from collections.abc import Iterable
 from typing import Any
 
+from _acme.indexing.index import Index, index_of
+from _acme.indexing.statements import Statement
+from _acme.indexing.syntax import imported_modules
+from _acme.indexing.uses import COMMON_NAMES, Function, Uses, followed
 from _acme.joblib_call import JoblibCall
 from _acme.pickling import definitions
 from _acme.randomness import generators
 from acme_js._program._history import program_stack
 from acme_js._program._import_files import ChangedFile, outdated_variables
-from acme_js._program._library_reach import absolute_imports
 from acme_js._program._setters import rules
 from acme_js._program._snapshots import Place
 from acme_js._script import program_texts
 from acme_js._user_code._module_files import ModuleFile, process_start
 from acme_js._user_code._modules import UsersModules
-from acme_js._user_code._reach import Reach, Variable, imported_by
-from acme_js._user_code._source_uses import (
-    COMMON_NAMES,
-    Function,
-    Source,
-    Statement,
-    Uses,
-    followed,
-    parse,
-)
+from acme_js._user_code._reach import Reach, Variable
 
-#: How many parsed cells are cached.
-CELLS_MAX = 10_000
 #: Through how many functions an assignment still counts as plainly the program's.
 CALL_DEPTH_MAX = 4
 #: If more functions have one name, that name alone does not tell which one is called.
@@ -63,10 +54,11 @@ class Authors:
     def __init__(
         self, modules: UsersModules, reach: Reach, imports: list[str], mapped: Any
     ) -> None:
-        sources = {name: ModuleFile.read(path).source for name, path in modules.files.items()}
+        sources = {name: ModuleFile.read(path).index for name, path in modules.files.items()}
         texts = [] if sys.flags.interactive else program_texts()
-        cells = [_cell(text) for text in texts]
-        self.functions = [x for one in (*sources.values(), *cells) for x in one.functions]
+        cells = list(map(index_of, texts))
+        self.functions = [x for one in sources.values() for x in one.functions]
+        self.functions += (x for one in cells for x in one.functions_of_main)
         self._volatile = {name for one in sources.values() for name in one.volatile}
         self._root = getattr(_unwrapped(mapped), "__name__", "")
         reached = {one.__code__.co_name for one in reach.functions}
@@ -94,7 +86,8 @@ class Authors:
         start = [*(x.top for x in cells), Uses(named=_running_functions(), is_dynamic=not texts)]
         self._names = collections.Counter(x for one in self.functions for x in one.names)
         #: The modules that the program imports or is running.
-        self._near = {name for one in cells for name in one.imported}
+        imported = (x for one in cells for node in one.imports for x in imported_modules(node))
+        self._near = {part for name in imported for part in name.split(".")}
         on_stack = (str(one.f_globals.get("__name__")) for one in program_stack())
         self._near.update(name.rpartition(".")[2] for name in on_stack)
         self._instances = _instances(reach.variables)
@@ -216,13 +209,13 @@ def is_constant(value: Any) -> bool:
     return type(value) in definitions.PLAIN or rules.get().has_no_state(type(value))
 
 
-def _after_first_import(cells: list[Source], modules: dict[str, Source]) -> list[Uses]:
+def _after_first_import(cells: list[Index], modules: dict[str, Index]) -> list[Uses]:
     """What the program does once it has imported one of the user's modules."""
 
     def is_earlier(statement: Statement) -> bool:
-        return modules.keys().isdisjoint(absolute_imports(statement.node))
+        return modules.keys().isdisjoint(imported_modules(statement.node))
 
-    statements = (one for cell in cells for one in cell.statements)
+    statements = (one for cell in cells for one in cell.body())
     return [one.uses for one in itertools.dropwhile(is_earlier, statements)]
 
 
@@ -264,7 +257,7 @@ def _unwrapped(function: Any) -> Any:
     return function if hasattr(function, "__name__") else type(function).__call__
 
 
-def _with_their_imports(names: list[str], sources: dict[str, Source]) -> set[str]:
+def _with_their_imports(names: list[str], sources: dict[str, Index]) -> set[str]:
     found: set[str] = set()
     pending = list(names)
     while pending:
@@ -272,15 +265,9 @@ def _with_their_imports(names: list[str], sources: dict[str, Source]) -> set[str
         pending += filter(None, [name.rpartition(".")[0]])
         if name in sources and name not in found:
             found.add(name)
-            for statement in sources[name].statements:
-                if isinstance(statement.node, (ast.Import, ast.ImportFrom)):
-                    pending += imported_by(statement.node, name)
+            for statement in sources[name].body():
+                pending += imported_modules(statement.node, sys.modules[name].__package__)
     return found
-
-
-@functools.lru_cache(CELLS_MAX)
-def _cell(text: str) -> Source:
-    return Source(parse(text), is_main=True)
 
 
 def _running_functions() -> set[str]:

@@ -21,15 +21,11 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from _acme.importing.versions import members_of
+from _acme.indexing.index import index_of
+from _acme.indexing.statements import Condition, Statement
+from _acme.indexing.syntax import IMPORTS, bindings, evaluated_nodes
 from _acme.pickling import definitions
 from acme_js._script import program_texts, text_of
-from acme_js._user_code._statements import (
-    Condition,
-    Statement,
-    evaluated_nodes,
-    statements_of,
-    without_magic,
-)
 
 #: How deep calls of the user's functions are followed.
 CALL_DEPTH_MAX = 4
@@ -37,6 +33,8 @@ CALL_DEPTH_MAX = 4
 OWN_PACKAGES = ("acme_js", "acme_dask", "acme_abcpy", "_acme")
 #: The value of a name or attribute that cannot be found.
 UNKNOWN = object()
+#: IPython's cell magics that run their cell once, in the notebook's scope.
+_TRANSPARENT_MAGICS = ("time", "capture", "prun")
 
 
 @dataclasses.dataclass
@@ -113,11 +111,11 @@ class History:
         cells = program_texts() if is_users_scope(main) else []
         failed = _failed_lines()
         for self._cell, cell in enumerate(cells):
-            source = without_magic(cell)
+            source = _without_magic(cell)
             is_running = bool(running) and self._cell == len(cells) - 1
             # The code below a magic has a frame of its own.
             position = running[-(source != cell)] if is_running else (failed.get(self._cell, 0), 0)
-            statements = statements_of(source, 0, *position)
+            statements = index_of(source).body(0, *position)
             if not is_running:
                 # The `with` blocks around a failure have ended.
                 statements = [one for one in statements if not isinstance(one.node, ast.withitem)]
@@ -128,12 +126,12 @@ class History:
 
     def add_module(self, module: types.ModuleType) -> None:
         source = text_of(vars(module)["__file__"])
-        self._add(statements_of(source), self._scope_of(vars(module)), [], ())
+        self._add(index_of(source).body(), self._scope_of(vars(module)), [], ())
 
     def _add_frame(self, frame: types.FrameType) -> None:
         code, is_module = frame.f_code, _is_module(frame)
         first_line = 0 if is_module else code.co_firstlineno
-        statements = statements_of(text_of(code.co_filename), first_line, *_position(frame))
+        statements = index_of(text_of(code.co_filename)).body(first_line, *_position(frame))
         outer = self._scope_of(frame.f_globals)
         scope = outer if is_module else _local_scope(code, _locals_of(frame), outer)
         self._add(statements, scope, [], ())
@@ -150,14 +148,15 @@ class History:
         around: list[tuple[Condition, Scope, int]],
         callers: tuple[types.CodeType, ...],
     ) -> None:
-        for statement in statements:
+        for statement in (one for one in statements if not one.prefix):
             node, position = statement.node, len(self.events)
             conditions = [*around, *((one, scope, position) for one in statement.conditions)]
             event = Event(node, scope, position, self._cell, conditions)
             self.events.append(event)
             for call in statement.calls if len(callers) < CALL_DEPTH_MAX else ():
                 self._follow(call, event, callers)
-            for name in statement.binds:
+            # Importing a name again gives it the same value.
+            for name in () if isinstance(node, IMPORTS) else statement.binds:
                 scope.home_of(name).bound_at[name] = position
                 scope.home_of(name).assigned.pop(name, None)
             match node:
@@ -176,7 +175,7 @@ class History:
         scope = _local_scope(code, _arguments(function, call, event), outer)
         is_whole = getattr(event.node, "value", None) is call
         conditions = [*event.conditions, *([] if is_whole else [(None, scope, 0)])]
-        statements = statements_of(text_of(code.co_filename), code.co_firstlineno)
+        statements = index_of(text_of(code.co_filename)).body(code.co_firstlineno)
         for statement in statements:
             # The call has returned, so the values of its variables are gone.
             scope.values = {k: one for k, one in scope.values.items() if k not in statement.binds}
@@ -188,6 +187,15 @@ def is_users_scope(scope: dict[str, Any]) -> bool:
     is_ours = str(scope.get("__name__")).partition(".")[0] in OWN_PACKAGES
     is_code = "__file__" in scope or scope.get("__name__") == "__main__"
     return is_code and not is_ours and not definitions.is_installed(scope)
+
+
+def _without_magic(cell: str) -> str:
+    """The code below ``%%time``, which IPython's history has as a string."""
+    match index_of(cell).tree.body:
+        case [ast.Expr(ast.Call(ast.Attribute(attr="run_cell_magic"), arguments))]:
+            name, *_, code = (getattr(one, "value", "") for one in arguments)
+            return str(code) if name in _TRANSPARENT_MAGICS else cell
+    return cell
 
 
 def _lazily_exported(package: Any, name: str) -> Any:
@@ -231,13 +239,11 @@ def _local_scope(code: types.CodeType, values: dict[str, Any], outer: Scope) -> 
 def _imported_by(node: ast.AST) -> dict[str, Any]:
     """The variables that an import statement has made."""
     found = {}
-    for alias in node.names if isinstance(node, (ast.Import, ast.ImportFrom)) else ():
-        if isinstance(node, ast.ImportFrom):
-            value = getattr(sys.modules.get(node.module or ""), "__dict__", {}).get(alias.name)
-        else:
-            value = sys.modules.get(alias.name if alias.asname else alias.name.partition(".")[0])
-        if value is not None:
-            found[alias.asname or alias.name.partition(".")[0]] = value
+    for name, origin in bindings(node):
+        module, _, member = origin.rpartition(".")
+        scope = members_of(sys.modules.get(module)) if isinstance(node, ast.ImportFrom) else None
+        if (value := sys.modules.get(origin) if scope is None else scope.get(member)) is not None:
+            found[name] = value
     return found
 
 

@@ -19,10 +19,12 @@ import types
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
+from _acme.indexing import syntax
+from _acme.indexing.statements import Statement
+from _acme.indexing.uses import COMMON_NAMES, Uses
 from _acme.pickling import definitions
 from acme_js._user_code._module_files import ModuleFile, process_start
 from acme_js._user_code._modules import UsersModules
-from acme_js._user_code._source_uses import COMMON_NAMES, Statement, Uses
 
 #: Through how many functions and variables a statement is followed, and how many pieces a path has.
 DEPTH_MAX = 5
@@ -58,12 +60,12 @@ def outdated_variables(modules: UsersModules, names: set[str]) -> dict[str, set[
     outdated: dict[str, set[ChangedFile]] = {}
     for module in filter(names.__contains__, modules.files):
         source = code.sources[module]
-        for statement in (one for one in source.statements if not one.is_of_script):
+        for statement in itertools.filterfalse(_is_of_script, source.body()):
             uses, files = statement.uses, set()
             if _may_read(statement):
                 uses, scopes = code.behind(statement, module)
                 files = _changed_files(uses, scopes, modules)
-            taken = uses.named | {source.aliases.get(one, "") for one in statement.binds}
+            taken = uses.named | {source.original(x) for x, _ in syntax.bindings(statement.node)}
             files = files.union(*(outdated[one] for one in taken & outdated.keys()))
             for name in _targets(statement, uses, module) if files else ():
                 outdated.setdefault(name, set()).update(files)
@@ -74,16 +76,16 @@ class _ImportCode:
     """Follows statements into the functions that they call, and the variables that they name."""
 
     def __init__(self, modules: UsersModules) -> None:
-        self.sources = {name: ModuleFile.read(path).source for name, path in modules.files.items()}
+        self.sources = {name: ModuleFile.read(path).index for name, path in modules.files.items()}
         self._functions = collections.defaultdict(list)
         self._values = collections.defaultdict(list)
         for module, source in self.sources.items():
             for function in source.functions:
                 for name in function.names - (COMMON_NAMES if function.owner else set()):
                     self._functions[name].append((module, function.uses))
-            for statement in source.statements:
-                for name in () if statement.uses.loaders else statement.binds:
-                    self._values[module, name.partition(".")[0]].append((module, statement.uses))
+            for statement in source.body():
+                for name in () if statement.uses.loaders else statement.variables:
+                    self._values[module, name].append((module, statement.uses))
 
     def behind(self, statement: Statement, module: str) -> tuple[Uses, dict[str, set[str]]]:
         """Adds up the uses of all that code. Also returns what it names in each module."""
@@ -108,10 +110,13 @@ class _ImportCode:
 
 def _may_read(statement: Statement) -> bool:
     """Decorators are left out, since a large package has thousands, which lead to all its code."""
-    node, is_of_defaults = statement.node, "defaults__" in "".join(statement.binds)
-    if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and not is_of_defaults:
-        return _is_cached_getter(node)
-    return bool(statement.uses.loaders) and not isinstance(node, ast.ClassDef)
+    if getattr(statement.node, "name", None) in statement.names:
+        return _is_cached_getter(statement.node)
+    return bool(statement.uses.loaders)
+
+
+def _is_of_script(statement: Statement) -> bool:
+    return any(one and one[1] and syntax.is_main_test(one[0]) for one in statement.conditions)
 
 
 def _is_cached_getter(node: ast.AST) -> bool:
@@ -122,7 +127,7 @@ def _is_cached_getter(node: ast.AST) -> bool:
 
 
 def _targets(statement: Statement, uses: Uses, module: str) -> set[str]:
-    names = {one.partition(".")[0] for one in statement.binds} | uses.assigned | uses.changed
+    names = statement.variables | uses.assigned | uses.changed
     if isinstance(statement.node, ast.Expr):
         names |= statement.uses.receivers | statement.uses.passed
     scope = vars(sys.modules[module])

@@ -6,18 +6,16 @@ matters to a map only if its calls can reach that library.
 
 from __future__ import annotations
 
-import ast
 import functools
-import linecache
 import sys
 import types
 from collections.abc import Iterator
 
 from _acme.importing.versions import members_of
+from _acme.indexing.syntax import imported_modules
 from _acme.pickling import definitions
 from acme_js._fingerprints._fingerprint import Fingerprints
-from acme_js._user_code._source_uses import parse
-from acme_js._user_code._statements import SOURCES_MAX
+from acme_js._user_code._module_files import ModuleFile
 
 
 class LibraryReach:
@@ -44,13 +42,15 @@ class LibraryReach:
         self._names.add(name)
         if name in self._files:
             self._pending += [name.rpartition(".")[0] or name, *_referred_to_by(name)]
-            self._pending += _imports_in("".join(linecache.getlines(self._files[name])))
+            # The imports inside of functions leave no variable.
+            for node in ModuleFile.read(self._files[name]).index.imports:
+                self._pending += imported_modules(node)
         elif name not in sys.stdlib_module_names:
             # Look at these last, since a large package has thousands of modules.
             self._pending[:0] = _packages_used_by(name, len(sys.modules))
 
 
-@functools.lru_cache(SOURCES_MAX)
+@functools.lru_cache(definitions.CODES_MAX)
 def _packages_used_by(package: str, _module_count: int) -> set[str]:
     modules = [one for one in sys.modules.copy() if f"{one}.".startswith(f"{package}.")]
     return {one.partition(".")[0] for module in modules for one in _referred_to_by(module)}
@@ -67,19 +67,3 @@ def _referred_to_by(module: str) -> Iterator[str]:
             name = getattr(value if is_definition else kind, "__module__", None)
         if type(name) is str:
             yield name
-
-
-@functools.lru_cache(SOURCES_MAX)
-def _imports_in(source: str) -> list[str]:
-    """Includes the imports inside of functions, which leave no variable."""
-    return [name for node in ast.walk(parse(source)) for name in absolute_imports(node)]
-
-
-def absolute_imports(node: ast.AST) -> list[str]:
-    """The modules that a statement may import by their absolute names."""
-    match node:
-        case ast.Import(names):
-            return [one.name for one in names]
-        case ast.ImportFrom(str(module), names, 0):
-            return [module, *(f"{module}.{one.name}" for one in names)]
-    return []

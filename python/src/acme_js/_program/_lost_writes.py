@@ -18,12 +18,12 @@ from typing import Any
 
 import numpy
 
+from _acme.indexing.index import index_of
+from _acme.indexing.syntax import last_name
 from _acme.pickling import definitions
 from acme_js._fingerprints._map_fingerprints import MapFingerprints
 from acme_js._program._stored_state import StoredState
 from acme_js._script import program_texts, text_of
-from acme_js._user_code._source_uses import parse
-from acme_js._user_code._statements import SOURCES_MAX
 
 #: How many objects are searched for one that holds a container, and may read it.
 OBJECTS_MAX = 200_000
@@ -32,7 +32,6 @@ _CONTAINERS = {list, dict, set, numpy.ndarray, collections.defaultdict, collecti
 _CONTAINERS |= {collections.Counter, collections.deque}
 _WRITERS = {"append", "appendleft", "extend", "extendleft", "insert", "add", "update", "setdefault"}
 _WRITERS |= {"remove", "discard", "clear", "fill", "put", "subtract"}
-_FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)
 
 
 def only_written(fingerprints: MapFingerprints, state: StoredState) -> list[str]:
@@ -92,11 +91,7 @@ def _parameters(
     yield from given.items()
 
 
-def _name_of(node: ast.AST) -> str | None:
-    return node.id if isinstance(node, ast.Name) else getattr(node, "attr", None)
-
-
-@functools.lru_cache(SOURCES_MAX)
+@functools.lru_cache(definitions.CODES_MAX)
 def _uses(code: types.CodeType) -> dict[str, bool]:
     """For each name in a function, whether it is only written to. Empty if there is no source."""
     texts = [text] if (text := text_of(code.co_filename)) else reversed(program_texts())
@@ -107,24 +102,15 @@ def _uses(code: types.CodeType) -> dict[str, bool]:
         inner = [one for statement in body for one in ast.walk(statement)]
         targets = {id(one) for statement in inner for one in _written_by(statement)}
         for one in inner:
-            if name := _name_of(one):
+            if name := last_name(one):
                 uses[name] = uses.get(name, True) and id(one) in targets
     return uses
 
 
 def _definitions(text: str, code: types.CodeType) -> list[Any]:
     """Several lambdas may begin in one line."""
-    return _by_start(text).get((code.co_name, code.co_firstlineno), [])
-
-
-@functools.lru_cache(SOURCES_MAX)
-def _by_start(text: str) -> dict[tuple[str, int], list[Any]]:
-    found = collections.defaultdict(list)
-    for node in ast.walk(parse(text)):
-        if isinstance(node, _FUNCTIONS):
-            line = min(one.lineno for one in (node, *getattr(node, "decorator_list", ())))
-            found[getattr(node, "name", "<lambda>"), line].append(node)
-    return dict(found)
+    found = index_of(text).definitions.get(code.co_firstlineno, ())
+    return [one for one in found if getattr(one, "name", "<lambda>") == code.co_name]
 
 
 def _written_by(node: ast.AST) -> Iterator[ast.AST]:
@@ -138,8 +124,8 @@ def _written_by(node: ast.AST) -> Iterator[ast.AST]:
             yield target
         case ast.Assign([ast.Subscript(owner)], value):
             # As in `counts[key] = counts.get(key, 0) + 1`, which reads only in order to write.
-            name = _name_of(_outermost(owner))
-            yield from (one for one in ast.walk(value) if name and _name_of(one) == name)
+            name = last_name(_outermost(owner))
+            yield from (one for one in ast.walk(value) if name and last_name(one) == name)
 
 
 def _outermost(node: ast.AST) -> ast.AST:

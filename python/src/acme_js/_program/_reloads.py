@@ -13,11 +13,11 @@ from collections.abc import Iterator
 from typing import Any
 
 from _acme import module_state
+from _acme.indexing.uses import Uses
 from _acme.pickling import definitions
 from acme_js._fingerprints._fingerprint import Fingerprints
 from acme_js._program._snapshots import UNSENDABLE, Place, Snapshot, Snapshots
 from acme_js._user_code._reach import Reach, Variable
-from acme_js._user_code._source_uses import Uses
 
 #: The variables by which a method refers to its class.
 _OWN_CLASS = {(module_state.CELL, "cls"), (module_state.CELL, "__class__")}

@@ -22,13 +22,14 @@ from typing import Any, NamedTuple
 
 from _acme.exemptions.settings import OF_ALL, OF_NONE
 from _acme.importing.versions import members_of
+from _acme.indexing.syntax import imported_modules
 from _acme.kernel import call_settings, set_up
 from _acme.pickling import definitions
 from acme_js._fingerprints._digests import joined
 from acme_js._fingerprints._fingerprint import Fingerprints
 from acme_js._program import _setters
 from acme_js._program._history import UNKNOWN, Event, History
-from acme_js._program._library_reach import LibraryReach, absolute_imports
+from acme_js._program._library_reach import LibraryReach
 
 #: Classes to which notebooks and other packages add accessors and methods.
 _EXTENDED = {
@@ -135,7 +136,7 @@ class SetUp:
     def _steps_in(self, history: History, seen: set[str]) -> Iterator[_Step]:
         imports: dict[str, None] = {}
         for event in history.events:
-            for name in absolute_imports(event.node):
+            for name in imported_modules(event.node):
                 imports[name] = None
                 if name in self._found.users_modules.files and name not in seen:
                     seen.add(name)

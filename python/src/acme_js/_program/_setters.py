@@ -27,10 +27,9 @@ from _acme.exemptions.set_up import (
     WITHOUT_EFFECT,
 )
 from _acme.exemptions.settings import NEVER_WARNED, OF_ALL, OF_FIGURES, OF_TEXTS
+from _acme.indexing.index import index_of
 from _acme.pickling import definitions
 from acme_js._program._history import OWN_PACKAGES
-from acme_js._user_code._source_uses import parse
-from acme_js._user_code._statements import SOURCES_MAX
 
 #: How deep the calls of a function with a setter's name are searched for writes.
 SETTER_DEPTH = 3
@@ -145,14 +144,14 @@ def _function_of(callee: Any) -> types.FunctionType | None:
     return callee if type(callee) is types.FunctionType else None
 
 
-@functools.lru_cache(SOURCES_MAX)
+@functools.lru_cache(definitions.CODES_MAX)
 def _nodes_of(function: types.FunctionType) -> list[ast.AST]:
     try:
         source = inspect.getsource(function.__code__)
     except OSError:
         return []
     # The line in front makes the indentation of a method valid.
-    return list(ast.walk(parse(f"if 1:\n{source}" if source[:1].isspace() else source)))
+    return index_of(f"if 1:\n{source}" if source[:1].isspace() else source).nodes
 
 
 def _only_stores(function: types.FunctionType, by: Rules) -> bool:
@@ -168,7 +167,7 @@ def _returns_value(function: types.FunctionType) -> bool:
     return any(one is not None and not isinstance(one, ast.Constant) for one in results)
 
 
-@functools.lru_cache(SOURCES_MAX)
+@functools.lru_cache(definitions.CODES_MAX)
 def _writes_settings(function: types.FunctionType, depth: int, by: Rules) -> bool:
     """Whether the function, or one that it calls within ``depth``, writes to a module or class."""
     code, scope = function.__code__, function.__globals__

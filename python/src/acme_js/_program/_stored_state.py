@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from _acme import module_state
+from _acme.indexing import syntax
 from _acme.pickling import definitions, pickler
 from _acme.randomness import generators
 from acme_js import _sharing
@@ -157,9 +158,9 @@ class StoredState:
             if self._is_as_written(place, value, is_edited):
                 continue
             file = self._file(place.module)
-            statements = file.statements_of(place.name)
+            statements = file.index.statements_of(place.name)
             is_sole = len(statements) == 1 and not self._may_change_at_import(place, value)
-            is_new = not statements and not file.statements_of("*")
+            is_new = not statements and not file.index.statements_of("*")
             if is_sole and place.name in file.constants:
                 known[place] = self._snapshots.of(place, file.constants[place.name])
             elif _is_of_main(value) or (is_new and self._is_assigned_later(place.name)):
@@ -189,10 +190,10 @@ class StoredState:
         origin = origin_of(self._modules, place.module, place.name)
         if origin is not None:
             return vars(sys.modules[origin[0]])[origin[1]] is value
-        statements = self._file(place.module).statements_of(place.name)
+        statements = self._file(place.module).index.statements_of(place.name)
         program = self._authors.program
         nodes = [one.node for one in statements]
-        is_imported = any(isinstance(one, (ast.Import, ast.ImportFrom)) for one in nodes)
+        is_imported = any(isinstance(one, syntax.IMPORTS) for one in nodes)
         if isinstance(value, types.ModuleType) and not statements:
             return place.name not in program.assigned
         if isinstance(value, types.ModuleType) or is_imported:
@@ -279,7 +280,7 @@ class StoredState:
             # Nothing was stored in a module before its own import.
             names = {name for other, name in stored if other != module} | {x for _, x in derived}
             readers = self._authors.readers_of(names)
-            for statement in self._file(module).source.statements if names else ():
+            for statement in self._file(module).index.body() if names else ():
                 uses = statement.uses
                 targets = [*statement.binds, *sorted(uses.changed)]
                 if "*" in targets:
@@ -308,7 +309,7 @@ class StoredState:
             if is_same and Place.of(*origin) not in replaced:
                 return True
         elif issubclass(type(value), definitions.DEFINITIONS) and definitions.is_imported(value):
-            if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)):
+            if isinstance(node, syntax.DEFINITIONS):
                 return False
         change = Change(module_state.assign, place, value)
         is_left = self._authors.is_left_to_workers(place, value, True)
@@ -379,8 +380,8 @@ def _may_read_context(file: ModuleFile, name: str) -> bool:
     """Whether a variable, or a member of it, may come from the directory or the environment."""
     return any(
         statement.uses.named and not isinstance(statement.node, ast.ClassDef)
-        for statement in file.source.statements
-        if any(one.partition(".")[0] == name for one in statement.binds)
+        for statement in file.index.body()
+        if name in statement.variables
     )
 
 

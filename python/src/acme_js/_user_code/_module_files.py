@@ -1,13 +1,12 @@
 """Parses the current source file of one of the user's modules; start at ``ModuleFile.read``.
 
-Workers import that file, which may differ from the module in this process. ``ModuleFile`` lists the
-file's constants and statements, and detects whether it was edited after this process imported it.
+Workers import that file, which may differ from the module in this process. ``ModuleFile`` has the
+file's index and constants, and detects whether it was edited after this process imported it.
 """
 
 from __future__ import annotations
 
 import ast
-import collections
 import contextlib
 import functools
 import importlib.machinery
@@ -24,9 +23,9 @@ import warnings
 from collections.abc import Iterator
 from typing import Any
 
+from _acme.indexing.index import Index, index_of
 from _acme.pickling import definitions
 from acme_js._user_code import _bytecode
-from acme_js._user_code._source_uses import Source, Statement, parse
 
 #: How many parsed files are cached.
 FILES_MAX = 2000
@@ -46,12 +45,10 @@ class ModuleFile:
     def __init__(self, path: str, changed: float) -> None:
         self._path = path
         self._changed = changed
-        self._tree = ast.Module([], [])
+        self.index = index_of("")
         # Workers report a file that cannot be imported.
         with contextlib.suppress(OSError):
-            self._tree = parse(pathlib.Path(path).read_bytes())
-        #: The variables whose values follow from the text alone, such as ``RATE`` or ``Model.K``.
-        self.constants = dict(_constants(self._tree.body, ""))
+            self.index = index_of(pathlib.Path(path).read_bytes())
 
     @staticmethod
     def read(path: str) -> ModuleFile:
@@ -65,17 +62,21 @@ class ModuleFile:
         """Whether the module assigns a new instance of that class to the variable."""
         return any(
             name == variable and ast.unparse(value.func).endswith(class_name)
-            for name, value in _assignments(self._tree.body)
+            for name, value in _assignments(self.index)
             if isinstance(value, ast.Call)
         )
 
     @functools.cached_property
-    def source(self) -> Source:
-        return Source(self._tree)
-
-    def statements_of(self, variable: str) -> list[Statement]:
-        """The statements that bind a variable or its members, or change it in place."""
-        return self._statements.get(variable, [])
+    def constants(self) -> dict[str, Any]:
+        """The variables whose values follow from the text alone, like ``RATE`` or ``Model.K``."""
+        found = {}
+        for name, value in _assignments(self.index):
+            is_plain = all(isinstance(node, _PLAIN_NODES) for node in ast.walk(value))
+            if is_plain and not name.rpartition(".")[2].startswith("__"):
+                # Most expressions use names that are missing from this scope, and are skipped.
+                with contextlib.suppress(Exception):
+                    found[name] = eval(ast.unparse(value), {"__builtins__": _CONSTRUCTORS})
+        return found
 
     def may_be_edited(self, module: Any) -> bool:
         """Whether the file may hold other code than the module was loaded from."""
@@ -99,19 +100,11 @@ class ModuleFile:
         return code in others or _bytecode.digest(code) in map(_bytecode.digest, others)
 
     @functools.cached_property
-    def _statements(self) -> dict[str, list[Statement]]:
-        found = collections.defaultdict(list)
-        for statement in self.source.statements:
-            for name in {one.partition(".")[0] for one in statement.binds} | statement.uses.changed:
-                found[name].append(statement)
-        return found
-
-    @functools.cached_property
     def code(self) -> Any:
         with contextlib.suppress(SyntaxError, ValueError), warnings.catch_warnings():
             warnings.simplefilter("ignore")
-            if self._tree.body:
-                return compile(self._tree, self._path, "exec", dont_inherit=True)
+            if self.index.tree.body:
+                return compile(self.index.tree, self._path, "exec", dont_inherit=True)
         return None
 
 
@@ -120,25 +113,14 @@ def _parsed(path: str, changed: float, _size: int) -> ModuleFile:
     return ModuleFile(path, changed)
 
 
-def _assignments(body: list[ast.stmt]) -> Iterator[tuple[str, ast.expr]]:
-    for line in body:
-        if isinstance(line, (ast.Assign, ast.AnnAssign)) and line.value is not None:
+def _assignments(index: Index) -> Iterator[tuple[str, ast.expr]]:
+    """Yields the dotted names that are assigned outside of any block, with their values."""
+    for statement in index.body():
+        line = statement.node
+        if isinstance(line, (ast.Assign, ast.AnnAssign)) and line.value and not statement.head:
             for target in line.targets if isinstance(line, ast.Assign) else [line.target]:
                 if isinstance(target, ast.Name):
-                    yield target.id, line.value
-
-
-def _constants(body: list[ast.stmt], prefix: str) -> Iterator[tuple[str, Any]]:
-    for name, value in _assignments(body):
-        is_plain = all(isinstance(node, _PLAIN_NODES) for node in ast.walk(value))
-        if is_plain and not name.startswith("__"):
-            # Most expressions use names that are missing from this scope, so they raise and are
-            # skipped.
-            with contextlib.suppress(Exception):
-                yield prefix + name, eval(ast.unparse(value), {"__builtins__": _CONSTRUCTORS})
-    for line in body:
-        if isinstance(line, ast.ClassDef):
-            yield from _constants(line.body, f"{prefix}{line.name}.")
+                    yield statement.prefix + target.id, line.value
 
 
 def _is_cached(module: Any) -> bool:

@@ -20,6 +20,7 @@ import types
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
+from _acme.indexing.syntax import imported_modules
 from _acme.pickling import definitions
 from acme_js._user_code._module_files import ModuleFile
 from acme_js._user_code._modules import UsersModules
@@ -90,7 +91,7 @@ class Reach:
         if origin := origin_of(self._users, module, name):
             self._add_variable(*origin)
         # The worker's import computes the value from these.
-        for statement in ModuleFile.read(self._users.files[module]).statements_of(name):
+        for statement in ModuleFile.read(self._users.files[module]).index.statements_of(name):
             self.names |= statement.uses.named
             for other in sorted(statement.uses.named):
                 self._add_variable(module, other)
@@ -183,25 +184,15 @@ class Reach:
 
 def origin_of(modules: UsersModules, module: str, name: str) -> Variable | None:
     """Returns the variable of another user module from which a ``from … import`` takes this one."""
-    file = ModuleFile.read(modules.files[module])
-    for statement in file.statements_of(name) or file.statements_of("*"):
+    index = ModuleFile.read(modules.files[module]).index
+    for statement in index.statements_of(name) or index.statements_of("*"):
         if isinstance(statement.node, ast.ImportFrom):
-            source = imported_by(statement.node, module)[0]
-            original = file.source.aliases.get(name, name)
-            if source != module and source in modules.files:
-                if original in vars(sys.modules[source]):
+            original = index.original(name)
+            for source in imported_modules(statement.node, sys.modules[module].__package__)[:1]:
+                is_other = source != module and source in modules.files
+                if is_other and original in vars(sys.modules[source]):
                     return source, original
     return None
-
-
-def imported_by(node: ast.Import | ast.ImportFrom, module: str) -> list[str]:
-    """The modules that a statement may import. That after ``from`` comes first."""
-    if isinstance(node, ast.Import):
-        return [alias.name for alias in node.names]
-    base = "." * node.level + (node.module or "")
-    with contextlib.suppress(ImportError, ValueError):
-        base = importlib.util.resolve_name(base, sys.modules[module].__package__)
-    return [base, *(f"{base}.{alias.name}" for alias in node.names)]
 
 
 class _CodeUses(NamedTuple):
