@@ -14,6 +14,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from _acme.indexing.plain_data import KEY_MAX
+from _acme.indexing.syntax import is_main_test
 
 #: A ``Flow``, in which None is a value that is not followed.
 Flow = Any
@@ -50,7 +51,7 @@ class ModuleFlows:
     def add_statements(self, statements: Iterable[ast.stmt]) -> ModuleFlows:
         for one in statements:
             # No import runs it.
-            is_main = isinstance(one, ast.If) and ast.unparse(one.test) == "__name__ == '__main__'"
+            is_main = isinstance(one, ast.If) and is_main_test(one.test)
             self.top.visit_all(one.orelse if isinstance(one, ast.If) and is_main else [one])
         return self
 

@@ -15,6 +15,8 @@ import os
 from collections.abc import Collection, Iterator
 from typing import Any
 
+from _acme.indexing.syntax import DEFINITIONS, bindings
+
 #: The functions, modules and attributes that a literal value may use.
 OF_LITERALS = frozenset(
     "dict list tuple set frozenset range float pathlib Path types SimpleNamespace "
@@ -103,13 +105,8 @@ class KnownNames:
             self._paths[name] = path
         elif isinstance(statement, ast.ClassDef) and is_record and statement.name not in uncertain:
             self.classes[statement.name] = statement
-        elif isinstance(statement, ast.Import):
-            for alias in statement.names:
-                first = alias.name.partition(".")[0]
-                self._origins[alias.asname or first] = alias.name if alias.asname else first
-        elif isinstance(statement, ast.ImportFrom) and not statement.level:
-            for alias in statement.names:
-                self._origins[alias.asname or alias.name] = f"{statement.module}.{alias.name}"
+        elif not getattr(statement, "level", 0):
+            self._origins.update(bindings(statement))
 
     def _is_record(self, node: ast.ClassDef) -> bool:
         decorators = [self.origin_of(getattr(one, "func", one)) for one in node.decorator_list]
@@ -179,6 +176,6 @@ def _bound_by(node: ast.AST) -> Iterator[str]:
         yield node.id
     elif isinstance(name := getattr(node, "name", None), str):
         yield name
-    if not isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)):
+    if not isinstance(node, DEFINITIONS):
         for child in ast.iter_child_nodes(node):
             yield from _bound_by(child)

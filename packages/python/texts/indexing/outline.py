@@ -20,9 +20,10 @@ from _acme.exemptions import catches
 from _acme.exemptions.code import PLAIN_DECORATORS
 from _acme.indexing.configs import take_configs
 from _acme.indexing.flows import ModuleFlows
+from _acme.indexing.index import Index
+from _acme.indexing.syntax import DEFINITIONS, FUNCTIONS, is_main_test, last_name, text_of
 
 Part = dict[str, Any]
-FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 #: Expressions that may have an effect when a definition evaluates them.
 EFFECTS = (ast.Call, ast.NamedExpr, ast.Await, ast.Starred, ast.comprehension)
 #: Importing a name from these has no effect.
@@ -93,15 +94,12 @@ class Module:
 
     def __init__(self, tree: ast.Module) -> None:
         self._tree = tree
-        aliases = [one for one in ast.walk(tree) if isinstance(one, ast.alias)]
-        self._has_star = any(one.name == "*" for one in aliases)
+        index = Index(tree)
+        self._origins = index.origins
+        self._has_star = "*" in index.origins
         #: The last part of each imported name, by the variable that it is bound to.
-        self.imported = {_bound_by(one): _original_of(one) for one in aliases}
+        self.imported = {name: index.original(name) for name in index.origins}
         self._defined = {one.name for one in tree.body if isinstance(one, FUNCTIONS)}
-        #: The whole dotted name that each imported variable stands for.
-        self._origins = {one.asname: one.name for one in aliases if one.asname}
-        for node in (one for one in ast.walk(tree) if isinstance(one, ast.ImportFrom)):
-            self._origins.update({_bound_by(x): f"{node.module}.{x.name}" for x in node.names})
 
     def is_plain_decorator(self, node: ast.expr) -> bool:
         first, dot, rest = ast.unparse(getattr(node, "func", node)).partition(".")
@@ -143,7 +141,7 @@ class Module:
             "typeNames": sorted({name for _, hint in stripper.hints for name in _names_in(hint)}),
             **references.fields(),
         }
-        if isinstance(node, (*FUNCTIONS, ast.ClassDef)):
+        if isinstance(node, DEFINITIONS):
             part.update(name=node.name, isPlain=_is_plain(node))
         if isinstance(node, FUNCTIONS):
             heading = _References(self)
@@ -159,22 +157,23 @@ def _imported_names(node: ast.ImportFrom) -> Iterator[Part]:
     if not is_of_types:
         yield {"code": f"import {source}", "names": source.split(".")}
     for alias in node.names:
-        part = {"code": f"{source} {alias.name}", "name": _bound_by(alias), "isPlain": True}
+        name = alias.asname or alias.name
+        part = {"code": f"{source} {alias.name}", "name": name, "isPlain": True}
         yield part if is_of_types else {**part, "imports": alias.name, "names": [alias.name]}
 
 
 def _exported_names(node: ast.stmt) -> list[str] | None:
     """The entries of an assignment to ``__all__``, if they are all literal."""
-    if not isinstance(node, ast.Assign) or list(map(_last_name, node.targets)) != ["__all__"]:
+    if not isinstance(node, ast.Assign) or list(map(last_name, node.targets)) != ["__all__"]:
         return None
     if not isinstance(node.value, (ast.List, ast.Tuple)):
         return None
-    names = [_text_of(one) for one in node.value.elts]
+    names = [text_of(one) for one in node.value.elts]
     return sorted(filter(None, names)) if all(names) else None
 
 
 def _is_for_type_checkers(node: ast.stmt) -> bool:
-    return isinstance(node, ast.If) and _last_name(node.test) == "TYPE_CHECKING" and not node.orelse
+    return isinstance(node, ast.If) and last_name(node.test) == "TYPE_CHECKING" and not node.orelse
 
 
 def _is_plain(node: ast.AST) -> bool:
@@ -188,15 +187,13 @@ def _is_model(node: Any) -> bool:
     """Whether a class may be a model or an enum, whose docstring pydantic puts into a schema."""
     if not isinstance(node, ast.ClassDef) or not node.bases:
         return False
-    is_enum = any(_last_name(one).endswith("Enum") for one in node.bases)
+    is_enum = any(last_name(one).endswith("Enum") for one in node.bases)
     has_fields = any(isinstance(one, ast.AnnAssign) for one in node.body)
     return is_enum or has_fields or not any(isinstance(one, FUNCTIONS) for one in node.body)
 
 
 def _is_main_block(node: ast.stmt) -> bool:
-    if not isinstance(node, ast.If) or node.orelse:
-        return False
-    return ast.unparse(node.test) == "__name__ == '__main__'"
+    return isinstance(node, ast.If) and not node.orelse and is_main_test(node.test)
 
 
 def _has_effect(node: ast.AST) -> bool:
@@ -280,8 +277,8 @@ class _References(ast.NodeVisitor):
         self._operands.add(node)
         if _is_own_module(node):
             return ""
-        if self._module.is_known(node) and _last_name(node) in self._module.imported:
-            return self._module.imported[_last_name(node)]
+        if self._module.is_known(node) and last_name(node) in self._module.imported:
+            return self._module.imported[last_name(node)]
         if isinstance(node, ast.Attribute) and self._module.is_known(node):
             return node.attr
         return None if isinstance(node, ast.Name) and node.id in ("self", "cls") else "?"
@@ -315,7 +312,7 @@ class _References(ast.NodeVisitor):
         self._operands.add(node.value)
         if node.attr == "__dict__":
             self._list(node.value)
-        self._loads_modules |= node.attr == "modules" and _last_name(node.value) == "sys"
+        self._loads_modules |= node.attr == "modules" and last_name(node.value) == "sys"
         self.generic_visit(node)
 
     def visit_Subscript(self, node: ast.Subscript) -> None:
@@ -326,10 +323,10 @@ class _References(ast.NodeVisitor):
 
     def visit_Call(self, node: ast.Call) -> None:
         self._operands.add(node.func)
-        name = _last_name(node.func)
+        name = last_name(node.func)
         if name in GETTERS and len(node.args) >= 2:
             target = self._target(node.args[0])
-            if target is not None and _text_of(node.args[1]) is None:
+            if target is not None and text_of(node.args[1]) is None:
                 self._lookups.add((target, _pattern_of(node.args[1])))
         elif name in LISTERS and node.args:
             self._list(node.args[0])
@@ -341,11 +338,11 @@ class _References(ast.NodeVisitor):
         # Copying a docstring, as a decorator does, does not count as reading it.
         reads = set(self._reads)
         self.generic_visit(node)
-        if all(_last_name(one) in ("__doc__", "__annotations__") for one in node.targets):
+        if all(last_name(one) in ("__doc__", "__annotations__") for one in node.targets):
             self._reads = reads
 
     def visit_Constant(self, node: ast.Constant) -> None:
-        text = _text_of(node) or ""
+        text = text_of(node) or ""
         is_reference = _REFERENCE.fullmatch(text)
         self._names.update(re.split("[.:]", text) if is_reference else _CALLED.findall(text))
         if text in READERS:
@@ -374,43 +371,27 @@ def _pattern_of(node: ast.expr) -> str:
         return "".join(map(_pattern_of, node.values))
     if isinstance(node, ast.BinOp) and isinstance(node.op, ast.Add):
         return _pattern_of(node.left) + _pattern_of(node.right)
-    text = _text_of(node)
+    text = text_of(node)
     return text if text is not None and re.fullmatch(r"\w+", text) else ".*"
 
 
 def _is_own_module(node: ast.AST) -> bool:
     return isinstance(node, ast.Subscript) and (
-        (_last_name(node.value), _last_name(node.slice)) == ("modules", "__name__")
+        (last_name(node.value), last_name(node.slice)) == ("modules", "__name__")
     )
 
 
 def _take_docstring(node: Any) -> str | None:
     first = node.body[0] if node.body else None
-    docstring = _text_of(first.value) if isinstance(first, ast.Expr) else None
+    docstring = text_of(first.value) if isinstance(first, ast.Expr) else None
     if docstring is not None:
         del node.body[0]
     return docstring
 
 
 def _names_in(hint: ast.expr) -> list[str]:
-    texts = (_text_of(one) or _last_name(one) for one in ast.walk(hint))
+    texts = (text_of(one) or last_name(one) for one in ast.walk(hint))
     return re.findall(r"\w+", " ".join(texts))
-
-
-def _bound_by(alias: ast.alias) -> str:
-    return alias.asname or alias.name.partition(".")[0]
-
-
-def _original_of(alias: ast.alias) -> str:
-    return alias.name.rpartition(".")[2] if alias.asname else _bound_by(alias)
-
-
-def _last_name(node: ast.AST) -> str:
-    return str(getattr(node, "attr", None) or getattr(node, "id", ""))
-
-
-def _text_of(node: ast.AST) -> str | None:
-    return node.value if isinstance(node, ast.Constant) and isinstance(node.value, str) else None
 
 
 def _digest(texts: Iterable[str]) -> str:

@@ -20,7 +20,7 @@ import types
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
-from _acme.indexing.syntax import imported_modules
+from _acme.indexing.syntax import bindings, imported_modules
 from _acme.pickling import definitions
 from acme_js._user_code._module_files import ModuleFile
 from acme_js._user_code._modules import UsersModules
@@ -187,7 +187,7 @@ def origin_of(modules: UsersModules, module: str, name: str) -> Variable | None:
     index = ModuleFile.read(modules.files[module]).index
     for statement in index.statements_of(name) or index.statements_of("*"):
         if isinstance(statement.node, ast.ImportFrom):
-            original = index.original(name)
+            original = dict(bindings(statement.node)).get(name, name).rpartition(".")[2]
             for source in imported_modules(statement.node, sys.modules[module].__package__)[:1]:
                 is_other = source != module and source in modules.files
                 if is_other and original in vars(sys.modules[source]):
