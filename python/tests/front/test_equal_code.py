@@ -13,6 +13,7 @@ from acme_js import AcmeError
 from acme_js._fingerprints._fingerprint import Fingerprints
 from acme_js._fingerprints._spellings import Spellings
 from acme_js._migrations._rules_0_6 import RulesOfIdentity
+from acme_js._pickling._objects import PickledMap
 from acme_js._program import _setters
 from acme_js._program._surroundings import Surroundings
 
@@ -132,7 +133,8 @@ class EarlierRuns(WithModules):
         with warnings.catch_warnings():
             warnings.simplefilter("error", ProvisionalCompleterWarning)
             token = _setters.rules.set(RulesOfIdentity(with_filters=True))
-            first = self.results([1])
+            with mock.patch.object(PickledMap, "add_configs"):
+                first = self.results([1])
             _setters.rules.reset(token)
             self.assertEqual([self.results([1]), self.results([1])], [first, first])
         self.assertEqual(self.results([1]), first)

@@ -137,5 +137,6 @@ class Lists(unittest.TestCase):
 
     def test_a_decorator_is_known_by_its_import(self) -> None:
         for start, counts in (("numba import njit as jit", False), ("triton import jit", True)):
-            *_, part = outline(f"from {start}\n@jit\ndef f(x: int): pass".encode())
+            text = f"from {start}\n@jit\ndef f(x: int): pass"
+            *_, part = outline(text.encode(), "a.py", {})["parts"]
             self.assertEqual(bool(part.get("isInspected")), counts)
