@@ -71,7 +71,7 @@ test.each(languages)(
   "tables that grow, large files and answers: %s",
   async (language) => {
     const names = [...editsOf("rows"), ...editsOf("events"), ...editsOf("large"), "undo"];
-    const steps = names.map((name, at) => ({ edits: [{ name, at }], repeats: at % 3 === 1 }));
+    const steps = names.map((name, at) => ({ edits: [{ name, at }], repeats: at > 5 }));
     const tally = new Tally();
     await followStudy({ language, features: ["rows", "events", "large"], steps }, tally);
     expect([...tally.needlessStops, ...tally.needlessCalls]).toEqual([]);
