@@ -145,7 +145,7 @@ itInSoak("reports that a list has only grown, unless something else has changed 
     /may be outdated: list has only grown.* redo .* accept /s,
   );
   write("unit", "s\n");
-  expect((await submit("--array=3")).stderr).toMatch(/are outdated.* accept .*--update/s);
+  expect((await submit("--array=3")).stderr).toMatch(/are outdated.*--update.* accept /s);
   write("unit", "m\n");
   env.RATE = "2";
   const { stderr } = await submit("--array=3");

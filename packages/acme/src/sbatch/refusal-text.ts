@@ -41,8 +41,8 @@ export function refusalText(
     : "Keep them only if every index still means the same (not so after an inserted line).";
   return (
     `nothing was submitted, because the results of ${indicesOf(blocking, states)} are outdated: ` +
-    `${reasonsText(blocking)}. ${doubts}${advice}\n${condition} --update before the script's name ` +
-    "computes what is outdated without asking."
+    `${reasonsText(blocking)}. ${doubts}Before the script's name, add --update to compute what is outdated. ` +
+    `${condition}\n${advice}`
   );
 }
 

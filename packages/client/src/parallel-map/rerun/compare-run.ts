@@ -126,10 +126,10 @@ export async function compareRun(input: ComparisonInput): Promise<Comparison> {
   const planWith = (overrides: Partial<DesiredState>) =>
     planAs(map, { ...stored, results }, { ...desired, ...overrides });
   const planned = await planVerified(() => planWith({}), state);
-  const changedTables =
-    calls.isRevised || acceptChanges ? [] : findChangedTables(map, record, files);
+  const tables = calls.isRevised ? [] : findChangedTables(map, record, files);
+  const [changedTables, acceptedTables] = acceptChanges ? [[], tables] : [tables, []];
   const facts = {
-    ...{ map, storedRun, plan: planned, changedTables, results },
+    ...{ map, storedRun, plan: planned, changedTables, acceptedTables, results, calls },
     nameCalls: callsWithInputs(map, calls, storedRun.calls),
     inputs: takesOtherInputs || record.answers.inputs.has(calls.identity ?? "") ? undefined : calls,
     planUpdate: () => planWith({ update: true }),

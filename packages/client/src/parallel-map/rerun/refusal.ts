@@ -39,6 +39,9 @@ export interface RefusalFacts {
   readonly inputs: Pick<InputsComparison, "differences" | "firstChanged" | "identity"> | undefined;
   /** The tables and lists that have changed since the stored inputs were read from them. */
   readonly changedTables: readonly string[];
+  /** The same, if an option lets the command go on despite them. */
+  readonly acceptedTables: readonly string[];
+  readonly calls: CallList;
   readonly results: ReadonlyMap<number, StoredResult>;
   readonly nameCalls: CallNamer;
   planUpdate(): Plan;
@@ -186,7 +189,7 @@ function gapAdvice(map: MapInFolder, gaps: readonly string[]): string[] {
 }
 
 /** Says what the options have accepted. An option that stays in a program would otherwise do so unnoticed. */
-export function acceptedLines(map: MapInFolder, plan: Plan, calls: CallList): string[] {
+export function acceptedLines({ map, plan, calls, acceptedTables }: RefusalFacts): string[] {
   const { acceptChanges, acceptNewCode } = spellChoices(map);
   const line = (option: string, reasons: Plan["accepted"]) =>
     reasons.size === 0
@@ -198,6 +201,9 @@ export function acceptedLines(map: MapInFolder, plan: Plan, calls: CallList): st
     line(acceptChanges, plan.accepted),
     line(acceptNewCode, plan.acceptedCode),
     unchecked === 0 ? [] : `${acceptChanges} keeps ${pluralize(unchecked, "result")} unchecked`,
+    acceptedTables.map(
+      (path) => `${acceptChanges} keeps the stored inputs, although ${path} changed`,
+    ),
   ].flat();
 }
 

@@ -54,7 +54,7 @@ export async function readSessionSetup(
   const codeWarnings = planned
     ? [
         ...checkAmbiguities(map, { compared: planned.compared, isNew }),
-        ...acceptedLines(map, planned.compared.plan, planned.compared.calls),
+        ...acceptedLines(planned.compared.facts),
       ]
     : [];
   const storedAttributes = run.isNew ? {} : await earlierAttributes(paths.attributes);
