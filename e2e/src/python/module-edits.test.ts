@@ -46,6 +46,21 @@ const cases: CodeCase[] = [
     harmful: [["models.py", "return 1", "return 4"]],
   },
   {
+    name: "imports, constants and local variables that a linter tidies",
+    files: {
+      "study.py": study("import shutil, math\nimport models\nOLD = 1", "models.fit_a()"),
+      "models.py": "import math\nK = 4\ndef fit_a():\n    tmp = math.sqrt(K)\n    return tmp\n",
+    },
+    harmless: [
+      ["study.py", "import shutil, math\nimport models\nOLD = 1", "import models"],
+      ["models.py", "tmp = math.sqrt(K)\n    return tmp", "root = math.sqrt(K)\n    return root"],
+    ],
+    harmful: [
+      ["models.py", "K = 4", "K = 9"],
+      ["models.py", "import math", "import cmath as math"],
+    ],
+  },
+  {
     name: "hints that a dataclass and a library read",
     files: {
       "study.py": study(

@@ -13,10 +13,14 @@ export interface CodePart {
   /** Hashes of its type hints and of its docstrings, which count only where they are read. */
   readonly types?: string;
   readonly docs?: string;
+  /** A hash of the names of its local variables, which count only where code may look variables up. */
+  readonly variables?: string;
   /** The name that it defines. A default export is called `default MODULE`, and `default` names all of them. */
   readonly name?: string;
   /** Whether defining that name is its only effect, as for a function without decorators. */
   readonly isPlain?: boolean;
+  /** Whether that name holds a literal, or is from the standard library. Calls leave no record of using those. */
+  readonly isValue?: boolean;
   /** Whether it is handed to a decorator that may read its hints and docstrings. */
   readonly isInspected?: boolean;
   /** For an imported name, the name in the module that it comes from. */
@@ -24,6 +28,13 @@ export interface CodePart {
   /** The variables, attributes and modules that it names, and those that only its type hints name. */
   readonly names?: readonly string[];
   readonly typeNames?: readonly string[];
+  /** Those of `names` that are variables of its own module or function. */
+  readonly bareNames?: readonly string[];
+  /**
+   * The names that it may take from another module: attributes, imported names and the words of its texts. The
+   * last name of a text such as `"site.settings"` is also there in single quotes.
+   */
+  readonly words?: readonly string[];
   /** The functions and modules that it uses as values, rather than to call them or take an attribute. */
   readonly passed?: readonly string[];
   /** The modules whose names it enumerates (`listed`), and those that it imports with `*` (`stars`). */
@@ -37,8 +48,8 @@ export interface CodePart {
   readonly loadsModules?: boolean;
   /** The values that it turns into text, which for a JavaScript function is its source. */
   readonly printed?: readonly string[];
-  /** The aspects that it may read of any module. */
-  readonly reads?: readonly CodeAspect[];
+  /** The aspects that it may read of any module. With `variables`, it may look up a variable by any name. */
+  readonly reads?: readonly (CodeAspect | "variables")[];
 }
 
 /**

@@ -123,6 +123,8 @@ class Lists(unittest.TestCase):
             "outputs": "mkdir FileHandler | fileConfig",
         }
         self.check(code.WITHOUT_READING, without_reading)
+        quiet = "shutil os.path xml.etree | readline this __future__ site logging_lab"
+        self.check(code.QUIET_MODULES, {"standard library": quiet})
 
     def test_attributes_are_whole_names(self) -> None:
         self.assertIn("_cache", objects.CACHES["pandas.PandasObject"])

@@ -10,6 +10,7 @@ from test_warm import InFolder
 from acme_js import ParallelMap
 
 LAB = """
+LIMIT = 5
 def scale(x): return 2 * x
 def shift(x): return x + 1
 def plot(x): print(x)
@@ -62,6 +63,12 @@ class ModuleEdits(InFolder):
 
     def test_an_object_as_an_argument(self):
         self.follow("import lab\ncall = lambda m: m.fit(3), lab.Model()", "x + 1", "x + 7")
+
+    def test_a_constant_of_a_module_that_is_handed_on(self):
+        self.follow("import lab\ncall = lambda x: x.format(lab), '{0.LIMIT}'", "= 5", "= 6")
+
+    def test_a_constant_of_a_module_in_an_argument(self):
+        self.follow("import lab\ncall = lambda x: x[0].format(*x), ('{1.LIMIT}', lab)", "5", "6")
 
     def test_a_function_that_is_only_looked_at(self):
         cell = "from lab import scale\ncall = lambda f: f.__code__.co_code.hex(), scale"

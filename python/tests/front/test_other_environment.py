@@ -9,8 +9,9 @@ import unittest
 import venv
 from pathlib import Path
 
-from acme_js import open_run
 from test_stages import InFolder
+
+from acme_js import open_run
 
 STUDY = """
 import json, linked, loose, labfilter

@@ -49,3 +49,19 @@ WITHOUT_READING = {
         "print mkdir makedirs write write_text getLogger basicConfig FileHandler addHandler"
     ),
 }
+
+#: An unused import of these modules does not count, since it changes nothing for other code.
+QUIET_MODULES = {
+    "standard library": one_of(
+        "abc argparse array ast asyncio atexit base64 bisect bz2 calendar cmath codecs",
+        "collections concurrent(.futures)? configparser contextlib contextvars copy csv ctypes",
+        "dataclasses datetime decimal difflib enum errno filecmp fnmatch fractions functools gc",
+        "getpass glob gzip hashlib heapq html importlib(.(util|metadata|resources))? inspect io",
+        "itertools json locale logging(.(config|handlers))? lzma math mmap",
+        "multiprocessing(.pool)? numbers operator os(.path)? pathlib pickle platform pprint queue",
+        "random re secrets shelve shlex shutil signal socket sqlite3 stat statistics string struct",
+        "subprocess sys tarfile tempfile textwrap threading time timeit tomllib traceback types",
+        "typing unicodedata unittest(.mock)? urllib(.(parse|request))? uuid warnings weakref",
+        "xml(.dom|.etree(.ElementTree)?)? zipfile zlib zoneinfo cProfile pdb",
+    ),
+}

@@ -9,11 +9,14 @@ from __future__ import annotations
 
 import ast
 import base64
+import contextlib
 import hashlib
+import itertools
 import json
+import os
 import re
 import warnings
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from _acme.exemptions import catches
@@ -21,13 +24,13 @@ from _acme.exemptions.code import PLAIN_DECORATORS
 from _acme.indexing.configs import take_configs
 from _acme.indexing.flows import ModuleFlows
 from _acme.indexing.index import Index
+from _acme.indexing.known_names import assignment_of
+from _acme.indexing.local_names import EVALUATORS, FRAME_READERS, OTHER_NAMES, number_locals
+from _acme.indexing.outline_imports import Part, is_import, parts_of_imports
 from _acme.indexing.syntax import DEFINITIONS, FUNCTIONS, is_main_test, last_name, text_of
 
-Part = dict[str, Any]
 #: Expressions that may have an effect when a definition evaluates them.
 EFFECTS = (ast.Call, ast.NamedExpr, ast.Await, ast.Starred, ast.comprehension)
-#: Importing a name from these has no effect.
-TYPE_MODULES = {"typing", "typing_extensions", "collections.abc", "numpy.typing"}
 #: Names that read docstrings, hints or source text, and bypass the functions ``code_use.py`` wraps.
 READERS = {
     **dict.fromkeys(("__doc__", "model_json_schema", "json_schema"), "docs"),
@@ -50,14 +53,21 @@ def serve(wire: Any) -> None:
     """Answers with the outline of each module, and the part for code that has only these names."""
     request = json.loads(wire.requests.read().decode())
     files = request["files"]
-    outlines = [outline(base64.b64decode(text), path, files) for path, text in request["modules"]]
+    modules = [(base64.b64decode(text), path) for path, text in request["modules"]]
+    own = {os.path.basename(re.sub(r"(/__init__)?\.\w+$", "", path)) for _, path in modules}
+    outlines = [outline(text, path, files, own) for text, path in modules]
     answer = json.dumps({"outlines": outlines, "root": part_with_names(request["names"])})
     wire.answers.write(f"\n{answer}\n".encode())
     wire.answers.flush()
 
 
-def outline(text: bytes, path: str, files: Mapping[str, Sequence[str]]) -> dict[str, Any] | None:
-    """Returns a module's parts, configs and flows, or None if this Python cannot compile it."""
+def outline(
+    text: bytes, path: str, files: Mapping[str, Sequence[str]], own: Collection[str] = ()
+) -> dict[str, Any] | None:
+    """Returns a module's parts, configs and flows, or None if this Python cannot compile it.
+
+    ``own`` has the last names of the user's modules.
+    """
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")
@@ -68,7 +78,7 @@ def outline(text: bytes, path: str, files: Mapping[str, Sequence[str]]) -> dict[
         flows = ModuleFlows(path).add_statements(tree.body).fields()
         parts = [
             {**one, "isPlain": True} if one.get("name") in classes else one
-            for one in Module(tree).parts()
+            for one in Module(tree, own).parts()
         ]
         return {"parts": parts, "configs": configs, "flows": flows}
     except (SyntaxError, ValueError, RecursionError):
@@ -79,10 +89,12 @@ def part_with_names(names: list[str]) -> Part:
     """Stands for the code of a notebook, which may hold any of the user's modules in a variable."""
     known = set(names)
     is_listing = not known.isdisjoint({*LISTERS, *NAMESPACES, "eval", "exec"})
+    reads = [aspect for name, aspect in READERS.items() if name in known]
     return {
         "code": "",
         "names": names,
-        "reads": [aspect for name, aspect in READERS.items() if name in known],
+        "words": names,
+        "reads": reads + ["variables"] * bool(known & {*EVALUATORS, *FRAME_READERS, OTHER_NAMES}),
         "listed": ["*"] * is_listing,
         "lookups": [] if known.isdisjoint(GETTERS) else [["*", ".*"]],
         "loadsModules": not known.isdisjoint(LOADERS),
@@ -92,10 +104,10 @@ def part_with_names(names: list[str]) -> Part:
 class Module:
     """One parsed module. ``parts`` yields its outline, and strips the tree, so call it once."""
 
-    def __init__(self, tree: ast.Module) -> None:
-        self._tree = tree
+    def __init__(self, tree: ast.Module, own: Collection[str]) -> None:
+        self._tree, self._own = tree, own
         index = Index(tree)
-        self._origins = index.origins
+        self.origins = index.origins
         self._has_star = "*" in index.origins
         #: The last part of each imported name, by the variable that it is bound to.
         self.imported = {name: index.original(name) for name in index.origins}
@@ -103,7 +115,7 @@ class Module:
 
     def is_plain_decorator(self, node: ast.expr) -> bool:
         first, dot, rest = ast.unparse(getattr(node, "func", node)).partition(".")
-        return catches(PLAIN_DECORATORS, self._origins.get(first, first) + dot + rest)
+        return catches(PLAIN_DECORATORS, self.origins.get(first, first) + dot + rest)
 
     def is_known(self, node: ast.AST) -> bool:
         """Whether an expression may name a module or a top-level function."""
@@ -113,12 +125,22 @@ class Module:
             return False
         return self._has_star or node.id in self.imported or node.id in self._defined
 
+    def is_installed(self, node: ast.AST) -> bool:
+        """Whether an expression is a name that an import has taken from an installed module."""
+        origin = self.origins.get(getattr(node, "id", ""), ".")
+        return origin[0] != "." and not any(one in self._own for one in origin.split("."))
+
     def parts(self) -> Iterator[Part]:
         if (docstring := _take_docstring(self._tree)) is not None:
             yield {"code": _digest([docstring]), "name": "__doc__", "isPlain": True}
-        for node in self._tree.body:
-            if isinstance(node, ast.ImportFrom) and node.names[0].name != "*":
-                yield from _imported_names(node)
+        for are_imports, group in itertools.groupby(self._tree.body, is_import):
+            nodes = list(group)
+            yield from parts_of_imports(nodes, self._own) if are_imports else self._parts_of(nodes)
+
+    def _parts_of(self, nodes: list[ast.stmt]) -> Iterator[Part]:
+        for node in nodes:
+            if (constant := _constant_of(node)) is not None:
+                yield {**self._part_of(node), "name": constant, "isPlain": True, "isValue": True}
             elif (exported := _exported_names(node)) is not None:
                 yield {"code": "__all__"}
                 yield from ({"code": "__all__", "name": one, "isPlain": True} for one in exported)
@@ -133,8 +155,14 @@ class Module:
         holder = stripper.visit(ast.Module([node], []))
         references = _References(self)
         references.visit(holder)
+        heading = _References(self)
+        if isinstance(node, FUNCTIONS):
+            for one in (*node.decorator_list, node.args, *filter(None, [node.returns])):
+                heading.visit(one)
+        local_names = number_locals(holder)
         part = {
             "code": _digest(map(ast.dump, holder.body)),
+            "variables": _digest(local_names),
             "types": _digest(f"{place} {ast.dump(hint)}" for place, hint in stripper.hints),
             "docs": _digest(stripper.docstrings),
             "isInspected": stripper.is_inspected,
@@ -144,22 +172,19 @@ class Module:
         if isinstance(node, DEFINITIONS):
             part.update(name=node.name, isPlain=_is_plain(node))
         if isinstance(node, FUNCTIONS):
-            heading = _References(self)
-            for one in (*node.decorator_list, node.args, *filter(None, [node.returns])):
-                heading.visit(one)
             part.update(listsWhenRun=not heading.fields()["listed"])
         return {key: value for key, value in part.items() if value or key == "code"}
 
 
-def _imported_names(node: ast.ImportFrom) -> Iterator[Part]:
-    source = "." * node.level + (node.module or "")
-    is_of_types = source in TYPE_MODULES
-    if not is_of_types:
-        yield {"code": f"import {source}", "names": source.split(".")}
-    for alias in node.names:
-        name = alias.asname or alias.name
-        part = {"code": f"{source} {alias.name}", "name": name, "isPlain": True}
-        yield part if is_of_types else {**part, "imports": alias.name, "names": [alias.name]}
+def _constant_of(node: ast.stmt) -> str | None:
+    """The name to which a statement only assigns a literal. Python itself reads special names."""
+    name, value = assignment_of(node) or ("__", None)
+    if value is None or name.endswith("__") or _has_effect(node):
+        return None
+    with contextlib.suppress(ValueError, TypeError):
+        ast.literal_eval(value)
+        return name
+    return None
 
 
 def _exported_names(node: ast.stmt) -> list[str] | None:
@@ -251,6 +276,8 @@ class _References(ast.NodeVisitor):
     def __init__(self, module: Module) -> None:
         self._module = module
         self._names: set[str] = set()
+        self._bare_names: set[str] = set()
+        self._words: set[str] = set()
         self._passed: set[str] = set()
         self._listed: set[str] = set()
         self._stars: set[str] = set()
@@ -259,11 +286,15 @@ class _References(ast.NodeVisitor):
         self._loads_modules = False
         #: The expressions that are only called or looked into.
         self._operands: set[ast.AST] = set()
+        #: The called expressions whose arguments show which variables they look up.
+        self._explicit: set[ast.AST] = set()
         self._function_depth = 0
 
     def fields(self) -> Part:
         return {
             "names": sorted(self._names),
+            "bareNames": sorted(self._bare_names),
+            "words": sorted(self._words),
             "passed": sorted(self._passed),
             "listed": sorted(self._listed),
             "stars": sorted(self._stars),
@@ -298,18 +329,25 @@ class _References(ast.NodeVisitor):
         # A bare `__doc__` is the module's own, which is a part of that name.
         if original in READERS and (name != "__doc__" or isinstance(node, ast.Attribute)):
             self._reads.add(READERS[original])
+        is_variable = isinstance(node, ast.Name) and name not in self._module.imported
+        is_evaluator = original in EVALUATORS and (not is_variable or name in ("eval", "exec"))
+        sources = self._module.origins.get(name, name).split(".")
+        if (is_evaluator or FRAME_READERS.intersection(sources)) and node not in self._explicit:
+            self._reads.add("variables")
         if original in NAMESPACES:
             self._listed.add("*")
         self._loads_modules |= original in LOADERS
 
     def visit_Name(self, node: ast.Name) -> None:
         self._refer(node, node.id)
+        self._bare_names.add(node.id)
         if node.id in ("globals", "eval", "exec"):
             self._listed.add("" if node.id == "globals" else "*")
 
     def visit_Attribute(self, node: ast.Attribute) -> None:
         self._refer(node, node.attr)
         self._operands.add(node.value)
+        self._words.update([] if self._module.is_installed(node.value) else [node.attr])
         if node.attr == "__dict__":
             self._list(node.value)
         self._loads_modules |= node.attr == "modules" and last_name(node.value) == "sys"
@@ -324,6 +362,10 @@ class _References(ast.NodeVisitor):
     def visit_Call(self, node: ast.Call) -> None:
         self._operands.add(node.func)
         name = last_name(node.func)
+        if _is_explicit(node):
+            self._explicit.add(node.func)
+        if any(one.arg in FRAME_READERS - LISTERS for one in node.keywords):
+            self._reads.add("variables")
         if name in GETTERS and len(node.args) >= 2:
             target = self._target(node.args[0])
             if target is not None and text_of(node.args[1]) is None:
@@ -345,6 +387,9 @@ class _References(ast.NodeVisitor):
         text = text_of(node) or ""
         is_reference = _REFERENCE.fullmatch(text)
         self._names.update(re.split("[.:]", text) if is_reference else _CALLED.findall(text))
+        # Quotes mark a text that may name a module for a library to load.
+        self._words.update([f"'{text.rpartition('.')[2]}'"] if is_reference else [])
+        self._words.update(re.findall(r"\w+", text))
         if text in READERS:
             self._reads.add(READERS[text])
 
@@ -356,6 +401,7 @@ class _References(ast.NodeVisitor):
 
     def visit_alias(self, node: ast.alias) -> None:
         self._names.update(node.name.split("."))
+        self._words.add(node.name)
 
     def _function(self, node: ast.AST) -> None:
         self._function_depth += 1
@@ -363,6 +409,16 @@ class _References(ast.NodeVisitor):
         self._function_depth -= 1
 
     visit_FunctionDef = visit_AsyncFunctionDef = _function
+
+
+def _is_explicit(call: ast.Call) -> bool:
+    """Whether a call looks up no variable but those that a literal text in it names."""
+    if last_name(call.func) in LISTERS:
+        return bool(call.args)
+    is_of_caller = any(one.arg in ("level", None) for one in call.keywords)
+    if is_of_caller or last_name(call.func) not in EVALUATORS:
+        return False
+    return text_of(call.args[0]) is not None if call.args else not call.keywords
 
 
 def _pattern_of(node: ast.expr) -> str:

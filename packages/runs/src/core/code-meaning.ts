@@ -61,6 +61,10 @@ export function changedCode(
 /** The parts of a module that count: the name and code of each, and what else is read of it. */
 type Meaning = readonly (readonly [name: string, code: string, ...read: string[]])[];
 
+/** The fields of a part that count only where they are read. */
+const details = ["types", "docs", "variables"] as const;
+type Detail = (typeof details)[number];
+
 type PartInModule = readonly [module: ModuleOutline | undefined, part: CodePart];
 
 /**
@@ -71,6 +75,8 @@ type PartInModule = readonly [module: ModuleOutline | undefined, part: CodePart]
 class Reach {
   readonly #modules: readonly ModuleOutline[];
   readonly #uses: ReadonlySet<string>;
+  /** The paths of the modules in which a function ran. */
+  readonly #running: ReadonlySet<string>;
   readonly #definitions = new Map<string, PartInModule[]>();
   /** The parts that count, each with its module. An entry has no module. */
   readonly #counting = new Map<CodePart, ModuleOutline | undefined>();
@@ -80,14 +86,21 @@ class Reach {
   /** The names that counting parts mention, and those that they use as values. */
   readonly #names = new Set<string>();
   readonly #passed = new Set<string>();
-  readonly #reads = new Set<CodeAspect>();
+  /** Their `bareNames`, each after the path of its module, and their `words`. */
+  readonly #bareNames = new Set<string>();
+  readonly #words = new Set<string>();
+  readonly #reads = new Set<CodeAspect | Detail>();
   /** For each module, regular expressions for the computed names that are looked up in it. */
   readonly #patterns = new Map<ModuleOutline, Set<string>>();
   #loadsModules = false;
+  #hasStars = false;
 
   constructor(modules: readonly ModuleOutline[], { entries, uses }: CodeFacts) {
     this.#modules = modules;
     this.#uses = new Set(uses.map((use) => use.join("\0")));
+    this.#running = new Set(
+      uses.flatMap(([path, use, name]) => (use === "ran" && name ? path : [])),
+    );
     for (const module of modules) {
       for (const part of module.parts ?? [])
         if (part.name !== undefined) addTo(this.#definitions, part.name, [module, part]);
@@ -105,6 +118,7 @@ class Reach {
   /** Grows with everything that is found, so the search is complete once it stays the same. */
   get #foundCount(): number {
     const sets = [this.#counting, this.#loaded, this.#listed, this.#names, this.#passed];
+    sets.push(this.#words, this.#bareNames);
     return sets.reduce((sum, { size }) => sum + size, this.#reads.size + +this.#loadsModules);
   }
 
@@ -133,7 +147,8 @@ class Reach {
     }
   }
 
-  #counts(module: ModuleOutline, { isPlain, name = "", imports }: CodePart): boolean {
+  #counts(module: ModuleOutline, { isPlain, isValue, name = "", imports }: CodePart): boolean {
+    if (isValue) return this.#mayUseValue(module, name);
     const [unqualified = ""] = name.split(" ");
     if (!isPlain || this.#names.has(name) || this.#names.has(unqualified)) return true;
     if (imports === undefined)
@@ -142,25 +157,38 @@ class Reach {
     return !this.#isFunction(imports) || this.#isModule(imports);
   }
 
+  /** Whether code that counts may use a constant of a module, or a name from the standard library. */
+  #mayUseValue(module: ModuleOutline, name: string): boolean {
+    if (this.#loadsModules || this.#reads.has("variables")) return true;
+    if (this.#bareNames.has(`${module.path}\0${name}`) || this.#words.has(name)) return true;
+    if ((this.#hasStars && this.#names.has(name)) || this.#wasUsed(module, "ran", name))
+      return true;
+    // A library that loads a module of settings by itself takes all of them.
+    const isImported = this.#names.has(module.name) && !this.#words.has(`'${module.name}'`);
+    return !isImported && !this.#running.has(module.path);
+  }
+
   /** Whether a name leads to a plain function of the user's, through any imports. */
   #isFunction(name: string, seen = new Set<string>()): boolean {
     if (seen.has(name)) return false;
     seen.add(name);
-    return (this.#definitions.get(name) ?? []).some(([, { isPlain, imports }]) =>
-      imports === undefined ? isPlain : this.#isFunction(imports, seen),
+    return (this.#definitions.get(name) ?? []).some(([, { isPlain, isValue, imports }]) =>
+      imports === undefined ? isPlain && !isValue : this.#isFunction(imports, seen),
     );
   }
 
   /** Adds what a counting part refers to. */
   #follow(module: ModuleOutline | undefined, part: CodePart): void {
     const { name = "", imports } = part;
-    for (const one of part.names ?? []) this.#names.add(one);
+    const hintNames = (module && this.#isRead(module, part, "types") && part.typeNames) || [];
+    for (const one of [...(part.names ?? []), ...hintNames]) this.#names.add(one);
+    for (const one of [...(part.words ?? []), ...hintNames]) this.#words.add(one);
+    for (const one of part.bareNames ?? []) this.#bareNames.add(`${module?.path}\0${one}`);
+    this.#hasStars ||= !!part.stars?.length;
     for (const one of part.passed ?? []) this.#passed.add(one);
     for (const aspect of part.reads ?? []) this.#reads.add(aspect);
     const isIdle = part.listsWhenRun && module && !this.#wasUsed(module, "ran", name);
     for (const target of isIdle ? [] : (part.listed ?? [])) this.#markListed(module, target);
-    if (module && this.#isRead(module, part, "types"))
-      for (const one of part.typeNames ?? []) this.#names.add(one);
     // A link or a `package.json` may lead to a file of another name.
     const [, exporter] = imports?.split("default ") ?? [];
     if (exporter !== undefined && !this.#isModule(exporter)) this.#names.add("default");
@@ -202,11 +230,12 @@ class Reach {
     return module.parts === undefined || this.#reads.has("text") || this.#wasUsed(module, "text");
   }
 
-  /** Whether code may read the hints or docstrings of a part. */
-  #isRead(module: ModuleOutline, part: CodePart, aspect: "types" | "docs"): boolean {
+  /** Whether code may read the hints, the docstrings or the names of the variables of a part. */
+  #isRead(module: ModuleOutline, part: CodePart, aspect: Detail): boolean {
     const { name = "", isPlain, isInspected } = part;
     if (isInspected || this.#reads.has(aspect) || this.#listed.has(module)) return true;
-    return this.#wasUsed(module, aspect, name) || (isPlain === true && this.#passed.has(name));
+    const wasRead = aspect !== "variables" && this.#wasUsed(module, aspect, name);
+    return wasRead || (isPlain === true && this.#passed.has(name));
   }
 
   /** By the path of each module, what is equal for two versions if their differences cannot matter. */
@@ -214,12 +243,11 @@ class Reach {
     const isLookedFor = (module: ModuleOutline, name: string) =>
       [...(this.#patterns.get(module) ?? [])].some((one) => new RegExp(`^${one}$`).test(name));
     const describe = (module: ModuleOutline, part: CodePart): Meaning => {
-      const { code, types, docs, name = "" } = part;
+      const { code, name = "" } = part;
       // A lookup that found nothing would now find a new function.
       if (!this.#counting.has(part)) return isLookedFor(module, name) ? [[name, "unused"]] : [];
-      const ifRead = (aspect: "types" | "docs", state = "") =>
-        this.#isRead(module, part, aspect) ? state : "";
-      return [[name, code, ifRead("types", types), ifRead("docs", docs)]];
+      const read = details.map((one) => (this.#isRead(module, part, one) && part[one]) || "");
+      return [[name, code, ...read]];
     };
     const meaningOf = (module: ModuleOutline): Meaning =>
       this.#countsAsText(module)

@@ -25,7 +25,7 @@ class Spellings:
     def __init__(self, found: Fingerprints, names: Iterable[str]) -> None:
         self._found = found
         self._codes: dict[str, list[types.CodeType]] = {}
-        if (EVALUATORS | FRAME_READERS).isdisjoint([*found.mentioned, *names]):
+        if (EVALUATORS | FRAME_READERS).isdisjoint([*found.names(), *names]):
             for code in found.users_codes:
                 key = f"{code.co_name} {_bytecode.digest_without_locals(code)[:32]}"
                 self._codes.setdefault(key, []).append(code)

@@ -19,6 +19,7 @@ from typing import Any, NamedTuple
 
 import numpy
 
+from _acme.indexing.local_names import OTHER_NAMES
 from _acme.kernel.archive import BUNDLE_SUFFIX, linked_entry
 from _acme.serving import warned
 from acme_js._arguments import Calls
@@ -219,7 +220,9 @@ class Batch:
     def request(self, name: str, where: dict[str, Any]) -> dict[str, Any]:
         """Describes the map that begins with this batch. ``where`` locates its archive."""
         request = self.pickled.request
-        pickled = {**request["pickled"], **where}
+        # Later batches may bring functions that name other things.
+        names = [*self.pickled.found.names(), OTHER_NAMES]
+        pickled = {**request["pickled"], **where, "names": names}
         return {**request, "name": name, "arguments": [], "pickled": pickled}
 
     def origin(self) -> Origin:

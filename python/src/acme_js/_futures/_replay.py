@@ -15,6 +15,7 @@ import types
 from collections.abc import Callable, Collection, Sequence
 from typing import Any, NamedTuple
 
+from _acme.indexing.local_names import OTHER_NAMES
 from _acme.pickling import definitions
 from acme_js._fingerprints._digests import joined
 from acme_js._fingerprints._variables import INITIALIZER, NOTES, VERSION, Parts
@@ -254,7 +255,8 @@ def _likeness(stored: Stored, batch: Batch, setting: list[str]) -> int:
     others = {k for k in stored["parts"] if k not in own and not k.isidentifier()}
     differences = sum(stored["parts"].get(k) != parts.get(k) for k in {*others, *parts})
     differences += sum(one != other for one, other in zip(before, setting, strict=False))
-    return -differences - (stored.get("names") != batch.pickled.found.names())
+    names = [one for one in stored.get("names", ()) if one != OTHER_NAMES]
+    return -differences - (names != batch.pickled.found.names())
 
 
 def _former(stored: Stored, batch: Batch) -> Record:

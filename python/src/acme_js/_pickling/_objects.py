@@ -9,9 +9,11 @@ from __future__ import annotations
 import contextlib
 import functools
 import keyword
+import sys
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from _acme.indexing.local_names import OTHER_NAMES
 from _acme.randomness import generators, global_generators
 from acme_js._arguments import Calls
 from acme_js._fingerprints._configs import describe_configs
@@ -109,7 +111,7 @@ class PickledMap:
             "modules": found.users_modules.files,
             "pinned": list(found.users_modules.pinned),
             "packages": found.packages(initializer[0]),
-            "names": found.names(),
+            "names": found.names() + [OTHER_NAMES] * self._holds_module(),
             "spellings": self._spellings.digests(),
             "variableNames": sorted(found.variable_names),
             "settings": self.surroundings.call_settings(),
@@ -134,6 +136,12 @@ class PickledMap:
         if searched := found.users_modules.search_imports(request["imports"]):
             request["searched"] = searched
         return request
+
+    def _holds_module(self) -> bool:
+        """Whether one of the user's modules may be handed to code that takes anything from it."""
+        found = self.found
+        modules = (id(sys.modules.get(name)) for name in found.users_modules.files)
+        return self.surroundings.state.reach.passes_module or not found.held.isdisjoint(modules)
 
     @property
     def _pickled(self) -> dict[str, Any]:

@@ -63,6 +63,11 @@ class Reach:
                 self._search(self._pending.pop())
             self._add_attributes()
 
+    @property
+    def passes_module(self) -> bool:
+        """Whether code uses one of the user's modules as a value."""
+        return not self._passed.isdisjoint(self._users.files)
+
     def module_of(self, function: types.FunctionType) -> str | None:
         return self._scopes.get(id(function.__globals__))
 
