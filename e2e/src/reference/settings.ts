@@ -93,11 +93,11 @@ export const readVariables: readonly Variable[] = [
 ];
 
 export const callVariables: readonly Variable[] = [
-  ["ACME_TASK_ID", "Number of the call."],
+  ["ACME_TASK_ID", "Number of the call. Programs get it too."],
   ["ACME_SEED", "Random seed of the call."],
   ["ACME_SEED31", "A seed below 2³¹, for libraries that take no larger one."],
   ["ACME_ATTEMPT", "Number of the attempt."],
-  ["ACME_OUTPUT_DIR", "The run's output folder; empty if there is none."],
+  ["ACME_OUTPUT_DIR", "The run's output folder; empty if there is none. Programs get it too."],
 ];
 
 export const thenVariables: readonly Variable[] = [

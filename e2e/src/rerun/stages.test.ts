@@ -55,6 +55,15 @@ itInSoak("sees the edit of a batch script, but not of its directives", { timeout
   ]);
 });
 
+itInSoak("doubts results whose table of inputs has more than new rows", { timeout }, async () => {
+  const { acme, write } = project({ "table.csv": "age\n1\n" });
+  await acme.run("map", "-c", "echo {age}", "-i", "table.csv", "-o", "out", "--local");
+  write("table.csv", "age\n1\n2\n");
+  expect((await acme.describe("out")).doubtful).toBe(0);
+  write("table.csv", "age\n12\n");
+  expect((await acme.describe("out")).doubtful).toBe(1);
+});
+
 it("checks the module of a JavaScript function without loading it", { timeout }, async () => {
   const text = (factor: number) =>
     'import { appendFileSync } from "node:fs";\nappendFileSync("loaded.log", "x");\n' +

@@ -18,6 +18,8 @@ const endings = {
   died: "has died",
 };
 
+const advice = ", so this map has computed nothing: complete that run, and start this map again";
+
 interface StageEnd {
   readonly state: keyof typeof endings;
   readonly cause?: string | undefined;
@@ -33,8 +35,7 @@ export class EarlierStageError extends AcmeError {
     const text =
       typeof why === "string"
         ? obstacles[why]
-        : `${endings[why.state]}${why.cause ? ` (${why.cause})` : ""}, so ` +
-          "this map has computed nothing: complete that run, and start this map again";
+        : `${endings[why.state]}${why.cause ? ` (${why.cause.replace(advice, "")})` : ""}${advice}`;
     super(`the earlier stage ${path} ${text}`, { cause });
     this.path = path;
   }

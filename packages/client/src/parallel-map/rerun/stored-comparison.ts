@@ -1,5 +1,6 @@
 // `compareStored` compares a run with the files and modules on disk, for those who only look at it. It rebuilds the
 // run's map from its records without loading any of its code, and passes that to `compareRun`, as a plan does.
+import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import type { CommandSpec } from "@acme/calls";
 import {
@@ -12,6 +13,7 @@ import {
   readFrames,
   readSource,
   type StoredRun,
+  stampOf,
   workingFolder,
 } from "@acme/runs";
 import { orElse } from "@acme/runtime/values";
@@ -22,6 +24,7 @@ import { findInterpreterPath } from "../../python/interpreter.js";
 import { getPythonInfo, modulesByTarget, sourceFile } from "../../python/python-function.js";
 import { makeInputs } from "../inputs/inputs.js";
 import { earlierOptions } from "../options/earlier-options.js";
+import { displayPath } from "./call-files.js";
 import { type Comparison, compareRun } from "./compare-run.js";
 import { parsedFiles } from "./configs.js";
 import { restoreInputs } from "./restore-run.js";
@@ -35,6 +38,7 @@ import {
   restoreFunction,
   serializeCode,
 } from "./stored-code.js";
+import { checkLimits } from "./view-limits.js";
 
 /**
  * @param calls - the states of the run's calls
@@ -78,7 +82,21 @@ export async function compareStored(
     hashOnWorkers: async () => [],
   });
   const lacksPython = getPythonInfo(fn) !== undefined && interpreter === undefined;
-  return { ...compared, knowsCode: readable !== undefined && !lacksPython };
+  const changedTables = compared.record.inputFiles.flatMap(([path, sha256]) => {
+    const shown = displayPath(path, cwd);
+    return compared.changedTables.includes(shown) && !hasOnlyGrown(path, sha256) ? shown : [];
+  });
+  return { ...compared, changedTables, knowsCode: readable !== undefined && !lacksPython };
+}
+
+/** New rows at the end of a table of inputs change no earlier call. */
+function hasOnlyGrown(path: string, sha256: string): boolean {
+  const isSmall = (stampOf(path)?.bytes ?? Infinity) <= checkLimits.tableBytes;
+  const text = isSmall ? orElse(() => readFileSync(path, "latin1"), "") : "";
+  const prefix = createHash("sha256");
+  for (const [part] of text.matchAll(/[^\r\n]+|\r?\n/g))
+    if (prefix.update(part, "latin1").copy().digest("hex") === sha256) return true;
+  return false;
 }
 
 /** Stands for the private function of another user, with its hash. */

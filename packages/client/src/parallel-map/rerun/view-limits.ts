@@ -9,6 +9,8 @@ export const checkLimits = Object.freeze({
   observedBytes: 64 * 2 ** 20,
   /** The size of the files that only their hashes can tell from the recorded ones, as in a fresh copy. */
   hashedBytes: 256 * 2 ** 20,
+  /** The size of a table of inputs that is examined for whether it has only gained rows. */
+  tableBytes: 2 ** 20,
   /** A list of runs checks only smaller runs, and starts no further check after `listMs`. */
   listedCalls: 20_000,
   listMs: 2_000,
