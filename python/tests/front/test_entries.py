@@ -389,11 +389,12 @@ class Histories(Study):
         self.assertEqual(self.update(self.parsed(code, {**START, "gain": 4})[0]), 2)
 
     def test_a_detached_map_has_the_file_as_it_was_submitted(self):
-        wait = "import os, time\nwhile not os.path.exists('go.log'): time.sleep(0.05)\n"
-        Path("go.log").touch()
+        wait = (
+            "import os, sys, time\n"
+            "while '_acme.wire' in sys.modules and not os.path.exists('go.log'): time.sleep(0.05)\n"
+        )
         Path("config.json").write_text(json.dumps(START))
         fit, _ = self.in_module("def fit(s): return CFG['gain']", wait + PARSERS["json"])
-        Path("go.log").unlink()
         run = self.new_map(fit).detach(verbose=False)
         Path("config.json").write_text(json.dumps({**START, "gain": 3}))
         Path("go.log").touch()

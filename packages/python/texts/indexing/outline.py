@@ -76,10 +76,10 @@ def outline(
             compile(tree, "<module>", "exec", dont_inherit=True)
         configs, classes = take_configs(tree, path, files)
         flows = ModuleFlows(path).add_statements(tree.body).fields()
-        parts = [
-            {**one, "isPlain": True} if one.get("name") in classes else one
-            for one in Module(tree, own).parts()
-        ]
+        parts = list(Module(tree, own).parts())
+        for part in (one for one in parts if one.get("name") in classes):
+            # Under its own name, it would count because each import runs its body.
+            part.update(name=f"{part['name']} (class)", isPlain=True)
         return {"parts": parts, "configs": configs, "flows": flows}
     except (SyntaxError, ValueError, RecursionError):
         return None

@@ -57,7 +57,9 @@ class _Configs:
         self._functions = [one for one in functions if not definitions.library_of(one)]
         self._numbers = {id(one): at for at, one in enumerate(self._functions)}
         self._trees = Trees(self._describe)
+        self._classes: set[type] = set()
         self._variables = dict(self._variable_trees())
+        self._of_classes = self._parts_of_classes()
 
     def fields(self) -> dict[str, Any] | None:
         function, _, calls, (initializer, _) = self._whole.definition
@@ -81,7 +83,7 @@ class _Configs:
             "held": list(filter(None, map(self._flow_of, [*held, initializer]))),
             "variables": list(self._variables.items()),
             "stored": [(self._files[module], name, tree) for module, name, tree in stored],
-            "parts": [*self._variables, *map(str, changed)],
+            "parts": [*self._variables, *self._of_classes, *map(str, changed)],
             "arguments": arguments,
             "keys": [k for k, one in columns.items() if set(map(type, one.values)) <= set(_KEYS)],
         }
@@ -97,6 +99,16 @@ class _Configs:
                 if tree := self._tree(self._trees, name, value):
                     yield name, tree
 
+    def _parts_of_classes(self) -> list[str]:
+        """The variables of the methods that ``dataclass`` has written for the configs' classes."""
+        members = {id(x) for one in self._classes for x in vars(one).values()}
+        written: set[str] = set()
+        others = {self._whole.definition.name}
+        for one in self._functions:
+            is_written = id(one) in members and one.__code__.co_filename == "<string>"
+            (written if is_written else others).update(_variables_of(one))
+        return sorted(written - others)
+
     def _stored(self) -> Iterator[tuple[str, str, Tree]]:
         for module, name in dict.fromkeys(
             (x.place.module, x.place.steps[0][1]) for x in self._changes
@@ -110,6 +122,7 @@ class _Configs:
 
     def _describe(self, value: Any) -> str:
         if isinstance(value, type) and hasattr(value, "__dataclass_fields__"):
+            self._classes.add(value)
             return self._found.of_definition(value).digest
         if isinstance(value, (numpy.number, numpy.bool_, numpy.str_)):
             return f"{value.dtype} {value.tobytes().hex()}"
