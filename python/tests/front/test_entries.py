@@ -11,6 +11,7 @@ import linecache
 import subprocess
 import sys
 import textwrap
+import warnings
 from pathlib import Path
 from unittest import mock
 
@@ -359,7 +360,9 @@ class Forms(Study):
         def kept(table):
             pmap = ParallelMap(fit, each([1.0, True, 2]), table, output_dir="out")
             count = pmap.plan()["kept"]
-            pmap.compute(update=True, verbose=False)
+            with warnings.catch_warnings(record=True) as warned:
+                pmap.compute(update=True, verbose=False)
+            self.assertEqual(warned, [])
             self.assertEqual(list(pmap.results), [table[1], table[1], table[2]])
             return count
 

@@ -1,6 +1,7 @@
 // Calls are matched by their arguments. A config that all calls get may have changed only in entries that a call does
 // not look up, and that call is then still the same. `earlierArguments` finds these calls, and `argumentsByCall` tells
 // which keys the arguments of a call stand for.
+
 import type { ConfigKey } from "@acme/protocol";
 import {
   type CallArguments,
@@ -11,6 +12,7 @@ import {
   type FileRecord,
   type RunState,
   readSource,
+  type StoredRun,
   taskIdAt,
   variablesName,
 } from "@acme/runs";
@@ -30,6 +32,7 @@ import {
 } from "./configs.js";
 import type { PickledPair } from "./pickled-changes.js";
 import { outlinePython } from "./python-outlines.js";
+import { restoreInputs } from "./restore-run.js";
 
 const unknownArguments: CallArguments = { keysOf: () => undefined, referenceOf: () => undefined };
 
@@ -43,6 +46,17 @@ export function argumentsByCall(map: MapInFolder, calls: CallList): (id: number)
     const at = positions.get(id);
     return at === undefined ? unknownArguments : argumentsAt(map, at);
   };
+}
+
+/** A session frees its copies of objects as it sends them, so its check of the kept results needs the stored ones. */
+export async function withStoredInputs(
+  map: MapInFolder,
+  storedRun: StoredRun,
+): Promise<MapInFolder> {
+  const { fn, inputs } = map;
+  if (getPythonInfo(fn) === undefined || !inputs.columns.some(({ isOwn }) => isOwn)) return map;
+  const stored = await restoreInputs(storedRun, { skipsCode: true }).catch(() => inputs);
+  return { ...map, inputs: stored };
 }
 
 function argumentsAt({ fn, inputs }: MapInFolder, at: number): CallArguments {

@@ -57,6 +57,8 @@ import { assertQuickToHash } from "./view-limits.js";
 
 interface FilesRequest {
   readonly map: MapInFolder;
+  /** The map with all its arguments, if `map` has freed some. */
+  readonly withArguments?: MapInFolder | undefined;
   readonly storedRun: StoredRun;
   readonly calls: MatchedCalls;
   readonly results: ReadonlyMap<number, ResultInfo & Partial<StoredResult>>;
@@ -222,7 +224,7 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
       today,
       isIgnored,
     }).since,
-    argumentsOf: argumentsByCall(map, request.calls),
+    argumentsOf: argumentsByCall(request.withArguments ?? map, request.calls),
     isProgramAsPlanned: (name, revision) =>
       isProgramAsPlanned(name, settings, record.revisions.get(revision)),
     isOnlyMoved: movedPython.isOnlyMoved,

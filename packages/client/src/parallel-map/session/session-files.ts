@@ -44,6 +44,7 @@ import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js"
 import { acmeFileTest } from "../rerun/acme-files.js";
 import { displayPath } from "../rerun/call-files.js";
 import { commandCodeFiles } from "../rerun/code-files.js";
+import { withStoredInputs } from "../rerun/config-arguments.js";
 import { isParsedFile, MapConfigs } from "../rerun/configs.js";
 import { listNearby, nearbyRoots } from "../rerun/nearby-files.js";
 import { entriesPerCall, expectedGap, isObservationOn, runsOnDask } from "../rerun/observation.js";
@@ -470,14 +471,16 @@ export class SessionFiles {
     hasEndedCalls: boolean,
   ): Promise<RunFiles> {
     await this.#smallFileHashing;
+    const { storedRun, kept } = this.#run;
     return inspectFiles({
       map: this.#map,
-      storedRun: this.#run.storedRun,
+      withArguments: kept.size > 0 ? await withStoredInputs(this.#map, storedRun) : undefined,
+      storedRun,
       calls: this.#unchangedCalls,
       results: this.#keyByTaskId(results),
       record: this.record,
       code: this.#codeFiles,
-      configs: new MapConfigs(this.#map, this.#run.storedRun, this.#codeFiles, this.record),
+      configs: new MapConfigs(this.#map, storedRun, this.#codeFiles, this.record),
       activeUntilMs: Number.POSITIVE_INFINITY,
       hasEndedCalls,
       hashOnWorkers: undefined,
