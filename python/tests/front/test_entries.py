@@ -264,7 +264,7 @@ class Quick(Study):
         code = LOOKUPS["item"][0]
         self.update(self.parsed(code, START)[0])
         fit, _ = self.parsed(code, {**START, "gain": 3, "dpi": 1})
-        with self.assertRaisesRegex(AcmeError, r'CFG\["gain"\] in config.json changed') as caught:
+        with self.assertRaisesRegex(AcmeError, r"CFG\['gain'\] in config.json changed") as caught:
             self.new_map(fit).compute(accept_new_code=True)
         self.assertNotIn("dpi", str(caught.exception))
 

@@ -146,7 +146,7 @@ class Settings(InNotebook):
 class Refusals(InNotebook):
     def test_they_name_the_attribute_the_type_and_the_update(self):
         self.main.model = types.SimpleNamespace(rate=1, tree={"depth": 2})
-        self.cell("f = lambda x: x * model.rate")
+        self.cell("f = lambda x: x * model.rate * model.tree['depth']")
         self.results([0.0, 1.0])
         with self.assertRaisesRegex(AcmeError, "x changed its type from float to numpy.float64"):
             self.results(np.linspace(0, 1, 3))

@@ -12,7 +12,7 @@ export interface Basis {
 }
 
 export interface EntryEdit {
-  /** As in `CFG["gain"] in config.json changed`. */
+  /** As in `CFG['gain'] in config.json changed`. */
   readonly reason: string;
   /** Files and arguments are data. Variables and the texts of modules are code. */
   readonly of: "code" | "data";

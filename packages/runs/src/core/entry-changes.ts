@@ -7,7 +7,7 @@ import type { Lookup, Step } from "./lookups.js";
 export type KeyConditions = readonly (readonly [argument: string, key: ConfigKey])[];
 
 export interface ChangedEntry {
-  /** The lookups that lead to it, as in `["filter"]["low"]`. */
+  /** The lookups that lead to it, as in `['filter']['low']`. */
   readonly path: string;
   readonly event: "changed" | "is new" | "was removed";
   readonly conditions: KeyConditions;
@@ -74,7 +74,7 @@ function entriesOf([before, now]: readonly [ConfigNode, ConfigNode]): Map<Config
 }
 
 const stepText = ({ isRecord }: ConfigNode, key: ConfigKey): string =>
-  isRecord ? `.${key}` : `[${key === null ? "None" : JSON.stringify(key)}]`;
+  isRecord ? `.${key}` : `[${typeof key === "string" ? `'${key}'` : (key ?? "None")}]`;
 
 /** Names the innermost entry that differs, within one that is used whole. */
 function firstChange(versions: Versions, position: Position): ChangedEntry {
