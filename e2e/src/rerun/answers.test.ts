@@ -27,7 +27,7 @@ it("keeps results for just the changes that the stop has named", { timeout }, as
   project.write({ "ages.csv": "a,20\nb,30\nc,40\n" });
   const stop = await project.fails(...map("a,b,c"));
   expect(stop).toContain("ages.csv has only grown: calls 0, 1 (id=a; id=b). These 2 calls took ");
-  expect(stop).toMatch(/ redo out\n.* accept out\n.*: --input ages\.csv\n/);
+  expect(stop).toMatch(/ redo out\n.* accept out\n.*: --input ages\.csv$/);
   project.write({ "b.txt": "22" });
   expect(await project.succeeds("accept", "out")).toContain("keeping 2 results");
   // The same table, written again.

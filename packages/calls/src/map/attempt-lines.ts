@@ -99,7 +99,7 @@ export class AttemptLines {
     const kept = process?.takePersistent(session);
     if (state === "succeeded" && (used.length > 0 || kept?.persistent?.length)) {
       const entries = [...used, ...(kept?.persistent ?? [])];
-      session.largeFiles.addCall(entries, this.#call.paths, Date.now() - attempt.startMs);
+      session.largeFiles.addCall(entries, this.#call.paths, attempt.startMs);
     }
     this.addLine(state, {
       ranPrograms: (hasProgram && ownEntries.some(([kind]) => kind === "path")) || undefined,

@@ -15,13 +15,17 @@ export class LargeFiles {
   readonly #budget = new HashBudget();
   readonly #hashed = new Map<string, FileStamp>();
   #waiting = new Map<string, FileStamp>();
+  #lastEndMs = 0;
 
   get areWaiting(): boolean {
     return this.#waiting.size > 0;
   }
 
   /** @param named - the paths in the call's arguments, whose inputs the run's owner hashes */
-  addCall(entries: readonly Dependency[], named: ReadonlySet<string>, callMs: number): void {
+  addCall(entries: readonly Dependency[], named: ReadonlySet<string>, startMs: number): void {
+    // The calls of a batch have one start.
+    const callMs = Date.now() - Math.max(startMs, this.#lastEndMs);
+    this.#lastEndMs = Date.now();
     let usesAny = false;
     for (const entry of entries) {
       if (!isFileDependency(entry) || entry[2].bytes <= sampledBytes) continue;

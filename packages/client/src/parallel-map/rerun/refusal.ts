@@ -97,12 +97,7 @@ export function findRefusal(facts: RefusalFacts): Error | undefined {
   }
   if (plan.doubtful.size > 0) {
     const changes = [...plan.doubtful].map(([reason, calls]) => ({ reason, calls }));
-    const text = `${firstOf(reasonTexts(plan.doubtful, nameCalls), "; ")}. ${answersText(facts)}`;
-    return new DoubtfulResultsError(
-      folder,
-      changes,
-      `${pluralize(countCalls(plan.doubtful), "result")} may be outdated: ${text}`,
-    );
+    return new DoubtfulResultsError(folder, changes, doubtsText(facts));
   }
   const [stuck] = plan.stuck;
   if (stuck !== undefined)
@@ -113,11 +108,16 @@ export function findRefusal(facts: RefusalFacts): Error | undefined {
   return uncheckedRefusal(facts);
 }
 
+function doubtsText(facts: RefusalFacts): string {
+  const { doubtful } = facts.plan;
+  const reasons = firstOf(reasonTexts(doubtful, facts.nameCalls), "; ");
+  return `${pluralize(countCalls(doubtful), "result")} may be outdated: ${reasons}. ${answersText(facts)}`;
+}
+
 function updateAdvice(facts: RefusalFacts): string {
-  const { map, plan: planned, nameCalls, planUpdate } = facts;
+  const { map, plan: planned, planUpdate } = facts;
   const { update, plan, outputDir } = spellChoices(map);
-  const doubts = firstOf(reasonTexts(planned.doubtful, nameCalls), "; ");
-  const answers = `${doubts && `Other results may be outdated: ${doubts}. `}${answersText(facts)}`;
+  const answers = planned.doubtful.size === 0 ? answersText(facts) : doubtsText(facts);
   const afresh = `another ${outputDir} to start from scratch`;
   if (map.inputs.growing) return `Give ${update} to compute them again, or ${afresh}.\n${answers}`;
   if (map.inputs.isLazy) return `Give ${afresh}.\n${answers}`;
