@@ -29,6 +29,7 @@ MODULES = {
     "weights": "W = np.loadtxt(os.path.join(HERE, 'w.txt'))\ndef high(): return np.sum(W)",
     "indirect": "P = load('paths.json')\nW = np.loadtxt(P['table'])\ndef high(): return W.sum()",
     "listed": "value = sorted(one.name for one in (HERE / 'data').iterdir())",
+    "nested": "value = [one.read_text() for one in (HERE / 'conf').rglob('*.json')]",
     "optional": "value = open('gone.txt').read() if os.path.exists('gone.txt') else 0",
     "getter": "@functools.cache\ndef get(): return load()\nget()\ndef high(): return get()",
     "alias": "from directly import CFG as C\nK = C['high'] + 1\ndef high(): return K, C",

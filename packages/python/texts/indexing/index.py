@@ -102,9 +102,15 @@ class Index:
             self._with_originals(function.settings)
         return functions
 
+    @functools.cached_property
+    def _members(self) -> set[str]:
+        """The variables that a ``from … import`` makes."""
+        nodes = (one for one in self.imports if isinstance(one, ast.ImportFrom))
+        return {name for one in nodes for name, _ in syntax.bindings(one)}
+
     def _with_originals(self, one: uses.Uses) -> uses.Uses:
         for names in (one.named, one.called, one.changed, one.passed, one.receivers):
-            names.update([self.original(name) for name in names & self.origins.keys()])
+            names.update([self.original(name) for name in names & self._members])
         return one
 
 

@@ -13,6 +13,7 @@ import contextlib
 import glob
 import itertools
 import os
+import pathlib
 import re
 import sys
 import types
@@ -140,24 +141,27 @@ def _changed_files(
 ) -> set[ChangedFile]:
     """The files that this code may read, and that have changed since this process started."""
     texts = _texts(uses, scopes)
-    starts = {os.getcwd(), *[os.path.expanduser("~")] * ("home" in uses.named)}
-    for module in scopes:
-        folder = os.path.abspath(modules.files[module])
-        for _ in range(DEPTH_MAX if {"parent", "parents", "dirname"} & uses.named else 1):
-            starts.add(folder := os.path.dirname(folder))
-    paths = set(itertools.islice(_paths(starts, texts, uses), PATHS_MAX))
+    near = {os.getcwd(), *(os.path.dirname(os.path.abspath(modules.files[x])) for x in scopes)}
+    starts = {*near, *[os.path.expanduser("~")] * ("home" in uses.named)}
+    for _ in range(DEPTH_MAX if {"parent", "parents", "dirname"} & uses.named else 0):
+        starts |= set(map(os.path.dirname, starts))
+    paths = set(itertools.islice(_paths(starts, texts), PATHS_MAX))
+    folders = set(filter(os.path.isdir, paths))
+    # Only the innermost folders are searched, since one above may hold the whole project.
+    inner = folders - {str(above) for one in folders for above in pathlib.PurePath(one).parents}
+    paths.update(itertools.islice(_contents(inner or near, texts, uses), PATHS_MAX))
     files = {one for one in paths if not os.path.isdir(one)}
-    if len(paths) == PATHS_MAX:
+    if len(paths) >= PATHS_MAX:
         return {ChangedFile(os.path.commonpath(list(paths)), 0)}
     # The time of a folder changes when it gains or loses a file.
-    listed = set() if _LISTERS.isdisjoint(uses.called) else paths - files - starts
+    listed = set() if _LISTERS.isdisjoint(uses.called) else paths - files - (folders - inner)
     # That of a file behind a link does not when the link is redirected.
     times = {one: _time_of(one) for one in files | listed | set(filter(os.path.islink, paths))}
     is_missing = not files or any(_FILE_NAME.search(x) and _lacks(files, x) for x in uses.texts)
     if is_missing and not _TESTS.isdisjoint(uses.named):
         # A deleted file has left no other trace. Outputs change these times, so none is kept.
-        folders = [one for one in paths | starts if _time_of(one) > process_start()]
-        times.update(dict.fromkeys(folders, float("inf")))
+        touched = [one for one in folders | near if _time_of(one) > process_start()]
+        times.update(dict.fromkeys(touched, float("inf")))
     changed = {ChangedFile(*one) for one in times.items() if one[1] > process_start()}
     of_modules = map(os.path.abspath, modules.files.values()) if changed else ()
     return changed - {ChangedFile(one, times[one]) for one in of_modules if one in times}
@@ -201,31 +205,36 @@ def _attributes_of(value: Any) -> Any:
     return {}
 
 
-def _paths(starts: set[str], texts: set[str], uses: Uses) -> Iterator[str]:
+def _paths(starts: set[str], texts: set[str]) -> Iterator[str]:
     """Yields what exists of the paths that join some of the texts to a folder of ``starts``."""
     names = {*map(os.path.expanduser, texts), *(one.lstrip("/") for one in texts)} - {"", "/"}
     patterns = {_PLACEHOLDER.sub("*", one) for one in names}
     # A bare `*` would lead everywhere.
     patterns = {one for one in patterns if "*" in one and re.search(r"\w", one)}
-    if "rglob" in uses.called:
-        patterns |= {f"**/{one}" for one in patterns | names if "." in one and one[0] != "/"}
     seen, folders = set(starts), starts
     for _ in range(DEPTH_MAX):
-        found = (os.path.join(folder, one) for folder in folders for one in names)
-        matches = (os.path.join(glob.escape(folder), one) for folder in folders for one in patterns)
-        globbed = (one for pattern in set(matches) for one in glob.iglob(pattern, recursive=True))
-        inner = set()
-        for path in map(os.path.normpath, itertools.chain(set(found), globbed)):
+        joined = {os.path.join(folder, one) for folder in folders for one in names}
+        matches = {os.path.join(glob.escape(folder), one) for folder in folders for one in patterns}
+        folders = set()
+        for path in map(os.path.normpath, itertools.chain(joined, *map(glob.iglob, matches))):
             if path not in seen and os.path.exists(path):
                 seen.add(path)
-                inner.update([path] * os.path.isdir(path))
+                folders.update([path] * os.path.isdir(path))
                 yield path
-        for folder in inner:
-            # A folder such as `atlas.zarr` is read as one file.
-            is_listed = not patterns and not _LISTERS.isdisjoint(uses.called)
-            if is_listed or os.path.splitext(folder)[1]:
-                yield from glob.iglob(os.path.join(glob.escape(folder), "*"))
-        folders = inner
+
+
+def _contents(folders: set[str], texts: set[str], uses: Uses) -> Iterator[str]:
+    """Yields what code finds in these folders by listing them, or by a recursive pattern."""
+    patterns = {one[one.index("**/") :] for one in texts if "**/" in one}
+    if "rglob" in uses.called:
+        patterns |= {f"**/{one}" for one in texts if re.search("[.*]", one) and "/" not in one}
+    if not _LISTERS.isdisjoint(uses.called) and not any(re.search(r"\*.*\w", x) for x in texts):
+        patterns.add("**/*" if "walk" in uses.called else "*")
+    for folder in folders:
+        # A folder such as `atlas.zarr` is read as one file.
+        is_file = folder.endswith((".zarr", ".parquet"))
+        for pattern in {*patterns, *["*"] * is_file}:
+            yield from glob.iglob(os.path.join(glob.escape(folder), pattern), recursive=True)
 
 
 def _time_of(path: str) -> float:
