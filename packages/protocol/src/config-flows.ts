@@ -48,7 +48,7 @@ export interface ScopeFlows {
   readonly bindings: Readonly<Record<string, readonly Flow[]>>;
   /** The values that are used in any other way than these flows show. */
   readonly uses: readonly Flow[];
-  /** Expressions whose values are dropped. */
+  /** Expressions whose values are dropped, or only tested for being None. */
   readonly steps: readonly Flow[];
   readonly returns: readonly Flow[];
 }

@@ -132,6 +132,11 @@ OTHER_USES = {
 OF_MODULES = {
     "derived": ("LOW, DPI = CFG['filter']['low'] * 2, 0\ndef fit(s): return LOW", ""),
     "unused alias": ("DPI = CFG['dpi']\nGAIN = CFG['gain']\ndef fit(s): return GAIN", ""),
+    "test at the top": ("HAS_NEW = CFG.get('new') is not None\ndef fit(s): return HAS_NEW", ""),
+    "default that is only listed": (
+        "def of(cfg=CFG): pass\ndef fit(s): return str(of.__defaults__)",
+        ALL,
+    ),
     "default": ("def fit(s, cfg=CFG): return cfg['gain']", ""),
     "attribute": ("import config\ndef fit(s): return config.CFG['bads'][s]", ""),
     "late import": ("def fit(s):\n    from config import CFG as C\n    return C['gain']", ""),
@@ -383,6 +388,22 @@ class Histories(Study):
         fit, _ = self.argument(LOOKUPS["item"][0], START)
         calls = [self.update(fit, {**START, "gain": gain}) for gain in (1, 2, 3, 4, 1)]
         self.assertEqual(calls, [2, 2, 2, 2, 0])
+
+    def test_a_variable_that_an_object_of_a_module_holds_too(self):
+        module = (
+            "class Model: pass\nMODEL = Model()\nMODEL.cfg = {}\ndef of(): return str(MODEL.cfg)"
+        )
+        self.in_module(f"{module}\nfit = of", "CFG = 0")
+        settings = sys.modules["analysis"].MODEL.cfg
+        cell = "import analysis\ndef fit(s): return settings['gain'], analysis.of()"
+        for dpi in (1, 2):
+            settings.update(gain=2, dpi=dpi)
+            self.assertEqual(self.update(self.cell(cell, settings=settings)["fit"]), 2)
+
+    def test_an_entry_that_becomes_none(self):
+        code = "IS_SET = CFG['gain'] is not None\ndef fit(s): return IS_SET"
+        calls = [self.update(self.literal(code, {"gain": one})[0]) for one in (2, None)]
+        self.assertEqual(calls, [2, 2])
 
     def test_an_accepted_change_hides_no_later_one(self):
         code = LOOKUPS["item"][0]

@@ -16,8 +16,9 @@ import types
 from collections.abc import Callable, Iterable
 from typing import Any
 
-#: A value with more parts is no config, and counts whole.
-VALUES_MAX = 50_000
+#: A value with more entries is data and no config, and counts whole. So is one with longer lists.
+ENTRIES_MAX = 20_000
+ITEMS_MAX = 200_000
 #: JavaScript cannot tell larger keys apart.
 KEY_MAX = 2**53
 
@@ -46,14 +47,16 @@ class Trees:
         self._places: dict[int, tuple[str, Any]] = {}
         #: The outermost places whose objects occurred before, with the place where they did.
         self._shared: dict[str, str] = {}
-        self._count = 0
+        self._count = self._items = 0
 
     def of(self, name: str, value: Any) -> Tree | None:
         """Returns None for a value that is not plain data."""
-        self._shared, self._count = {}, 0
+        self._shared, self._count, self._items = {}, 0, 0
+        earlier = dict(self._places)
         try:
             tree = self._tree(name, value)
         except (NotPlainError, RecursionError, ValueError):
+            self._places = earlier
             return None
         if not self._shared:
             return tree
@@ -62,13 +65,14 @@ class Trees:
             return _digest([tree, str(self._shared)])
         return {**tree, **{k: _digest([tree[k], str(self._shared)]) for k in ("shape", "whole")}}
 
+    def has(self, value: Any) -> bool:
+        """Whether this very object is one of the configs, or is inside one."""
+        return id(value) in self._places
+
     def _tree(self, place: str, value: Any) -> Tree:
         kind = type(value)
-        self._count += 1
-        if self._count > VALUES_MAX:
-            raise NotPlainError
         if kind in _SCALARS:
-            return _digest([kind.__name__, repr(value)])
+            return _digest([repr(value)])
         if kind in (tuple, frozenset):
             return self._collection(place, value)
         first = self._places.setdefault(id(value), (place, value))[0]
@@ -78,20 +82,34 @@ class Trees:
             return self._collection(place, value)
         if (entries := entries_of(value)) is None:
             return _digest([self._describe(value)])
+        self._add(len(entries))
         is_record = not isinstance(value, dict)
         name = self._describe(kind) if dataclasses.is_dataclass(kind) else kind.__name__
         trees = [(key, self._tree(f"{place}[{key!r}]", one)) for key, one in entries.items()]
-        pairs = (_whole(x) for key, one in trees for x in (self._tree("", key), one))
-        whole = _digest([name, *pairs])
+        whole = _digest(
+            [name, self._collection(place, list(entries)), *(_whole(x) for _, x in trees)]
+        )
         if not all(map(_is_key, entries)):
             return whole
         listed = [[int(key) if type(key) is bool else key, one] for key, one in trees]
         return {"isRecord": is_record, "shape": "", "whole": whole, "entries": listed}
 
     def _collection(self, place: str, values: Any) -> str:
+        self._items += len(values)
+        if self._items > ITEMS_MAX:
+            raise NotPlainError
+        if _SCALARS.issuperset(map(type, values)):
+            items = list(map(repr, values))
+        else:
+            self._add(len(values))
+            items = [_whole(self._tree(f"{place}[{at}]", one)) for at, one in enumerate(values)]
         is_set = isinstance(values, (set, frozenset))
-        items = [_whole(self._tree(f"{place}[{at}]", one)) for at, one in enumerate(values)]
         return _digest([type(values).__name__, *(sorted(items) if is_set else items)])
+
+    def _add(self, count: int) -> None:
+        self._count += count
+        if self._count > ENTRIES_MAX:
+            raise NotPlainError
 
 
 def entries_of(value: Any) -> dict[Any, Any] | None:

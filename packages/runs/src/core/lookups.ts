@@ -55,7 +55,9 @@ type Value =
   | { readonly key: ConfigKey }
   | { readonly place: Place }
   | { readonly module: string }
-  | { readonly function: number; readonly of: string };
+  | FunctionValue;
+
+type FunctionValue = { readonly function: number; readonly of: string };
 
 type Values = readonly Value[];
 
@@ -157,7 +159,7 @@ class Follower {
     return { args: [], keywords: required, isSpread: false };
   }
 
-  #functionOf(value: { readonly function: number; readonly of: string }): FunctionFlows {
+  #functionOf(value: FunctionValue): FunctionFlows {
     return this.#modules.get(value.of)?.flows.functions[value.function] as FunctionFlows;
   }
 
@@ -178,7 +180,7 @@ class Follower {
   #run(scope: Scope): Values {
     const { bindings, uses, steps, returns } = scope.function ?? scope.module.flows;
     for (const name of Object.keys(bindings)) this.#variable(name, scope);
-    for (const flow of steps) this.#evaluate(flow, scope);
+    for (const flow of steps) this.#note(this.#evaluate(flow, scope), "value");
     for (const flow of uses) this.#useWhole(this.#evaluate(flow, scope));
     return returns.flatMap((flow) => this.#evaluate(flow, scope));
   }
@@ -315,7 +317,7 @@ class Follower {
     return unknown;
   }
 
-  #enter(target: Extract<Value, { readonly function: number }>, call: Arguments): Values {
+  #enter(target: FunctionValue, call: Arguments): Values {
     const module = this.#modules.get(target.of) as FlowModule;
     const own = this.#functionOf(target);
     const given = this.#bind(own, call, this.#load(module));
@@ -368,9 +370,16 @@ class Follower {
       const key = JSON.stringify(value);
       if (this.#usedWhole.has(key)) continue;
       this.#usedWhole.add(key);
-      if ("function" in value) this.#useWhole(this.#enter(value, unknownCall));
+      if ("function" in value) this.#useFunction(value);
       else this.#useModule(value.module);
     }
+  }
+
+  #useFunction(value: FunctionValue): void {
+    const top = this.#load(this.#modules.get(value.of) as FlowModule);
+    for (const flow of Object.values(this.#functionOf(value).defaults ?? {}))
+      this.#useWhole(this.#evaluate(flow, top));
+    this.#useWhole(this.#enter(value, unknownCall));
   }
 
   #useModule(name: string): void {

@@ -29,7 +29,7 @@ from acme_js._fingerprints._map_fingerprints import MapFingerprints
 from acme_js._user_code import _bytecode
 
 if TYPE_CHECKING:
-    from acme_js._program._stored_state import Change
+    from acme_js._program._stored_state import Change, StoredState
 
 #: How many cells and scripts have their code cached.
 TEXTS_MAX = 200
@@ -38,20 +38,20 @@ TEXTS_MAX = 200
 _KEYS = (str, int, float, bool, type(None), numpy.str_, numpy.int64, numpy.int32, numpy.float64)
 
 
-def describe_configs(whole: MapFingerprints, changes: Sequence[Change]) -> dict[str, Any] | None:
+def describe_configs(whole: MapFingerprints, state: StoredState) -> dict[str, Any] | None:
     """Returns None if there is no config, or if all must count whole."""
     found = whole.found
     # Workers would not run the text of such modules, or would import them under another name.
-    is_patched = any(_holds_code(one.value) for one in changes)
+    is_patched = any(_holds_code(one.value) for one in state.changes)
     pinned = found.users_modules.pinned.items()
     if is_patched or any(name.rpartition(".")[2] not in path for name, path in pinned):
         return None
-    return _Configs(whole, changes).fields()
+    return _Configs(whole).fields(state)
 
 
 class _Configs:
-    def __init__(self, whole: MapFingerprints, changes: Sequence[Change]) -> None:
-        self._whole, self._found, self._changes = whole, whole.found, changes
+    def __init__(self, whole: MapFingerprints) -> None:
+        self._whole, self._found = whole, whole.found
         self._files = self._found.users_modules.files
         functions = (x for x in self._found.definitions.values() if type(x) is types.FunctionType)
         self._functions = [one for one in functions if not definitions.library_of(one)]
@@ -61,7 +61,7 @@ class _Configs:
         self._variables = dict(self._variable_trees())
         self._of_classes = self._parts_of_classes()
 
-    def fields(self) -> dict[str, Any] | None:
+    def fields(self, state: StoredState) -> dict[str, Any] | None:
         function, _, calls, (initializer, _) = self._whole.definition
         columns = {k: one for k, one in sorted(calls.columns.items()) if one.is_counted}
         shared = ((k, one.values[0]) for k, one in columns.items() if one.is_shared)
@@ -72,17 +72,22 @@ class _Configs:
         held = [
             one for key, one in known.items() if key in self._found.held or isinstance(one, type)
         ]
-        stored = list(self._stored())
-        places = {(module, name) for module, name, _ in stored}
-        changed = (
-            x.place for x in self._changes if (x.place.module, x.place.steps[0][1]) in places
-        )
+        # A module that has a part of a config gets the program's, which no fingerprint covers.
+        links = [one for one in state.shared_objects if any(map(self._trees.has, _objects_in(one)))]
+        stored = dict(self._stored([*state.changes, *links]))
+        covered = {id(one.value) for one in links if _variable_of(one) in stored}
+        others = (x for one in links for x in _objects_in(one) if id(x) not in covered)
+        if any(map(self._trees.has, others)):
+            return None
+        changed = (one.place for one in state.changes if _variable_of(one) in stored)
         return {
             "functions": [self._flows_of(one) for one in self._functions],
             "root": self._flow_of(function),
             "held": list(filter(None, map(self._flow_of, [*held, initializer]))),
             "variables": list(self._variables.items()),
-            "stored": [(self._files[module], name, tree) for module, name, tree in stored],
+            "stored": [
+                (self._files[module], name, tree) for (module, name), tree in stored.items()
+            ],
             "parts": [*self._variables, *self._of_classes, *map(str, changed)],
             "arguments": arguments,
             "keys": [k for k, one in columns.items() if set(map(type, one.values)) <= set(_KEYS)],
@@ -109,13 +114,11 @@ class _Configs:
             (written if is_written else others).update(_variables_of(one))
         return sorted(written - others)
 
-    def _stored(self) -> Iterator[tuple[str, str, Tree]]:
-        for module, name in dict.fromkeys(
-            (x.place.module, x.place.steps[0][1]) for x in self._changes
-        ):
+    def _stored(self, changes: list[Change]) -> Iterator[tuple[tuple[str, str], Tree]]:
+        for module, name in dict.fromkeys(map(_variable_of, changes)):
             value = vars(sys.modules[module]).get(name)
             if module in self._files and (tree := self._tree(Trees(self._describe), name, value)):
-                yield module, name, tree
+                yield (module, name), tree
 
     def _tree(self, trees: Trees, name: str, value: Any) -> Tree | None:
         return None if entries_of(value) is None else trees.of(name, value)
@@ -171,6 +174,15 @@ def _module(name: str) -> Flow:
 def _variables_of(function: types.FunctionType) -> dict[str, Any]:
     cells = {name: value for name, _, value in definitions.closure_of(function)}
     return {**definitions.globals_of(function), **cells}
+
+
+def _variable_of(change: Change) -> tuple[str, str]:
+    return change.place.module, change.place.steps[0][1]
+
+
+def _objects_in(link: Change) -> Sequence[Any]:
+    """A function's defaults are linked as one tuple."""
+    return link.value if type(link.value) is tuple else [link.value]
 
 
 def _holds_code(value: Any) -> bool:

@@ -180,7 +180,7 @@ class PickledMap:
 
     def add_configs(self) -> None:
         """Lets the map's configs count by entry. A map that gets further functions must not."""
-        if configs := describe_configs(self._map, self.surroundings.state.changes):
+        if configs := describe_configs(self._map, self.surroundings.state):
             self._pickled["configs"] = configs
 
     def start_streams(self, position: int, copies: dict[int, Any]) -> None:

@@ -96,7 +96,11 @@ class StoredState:
 
     def links(self) -> list[Any]:
         """What each call does first, so that it shares objects with modules as the program does."""
-        return _steps([one for links in self._links.values() for one in links])
+        return _steps(self.shared_objects)
+
+    @property
+    def shared_objects(self) -> list[Change]:
+        return [one for links in self._links.values() for one in links]
 
     def is_linked(self, value: Any) -> bool:
         return id(value) in self._links
