@@ -16,6 +16,7 @@ async function called(...words: string[]): Promise<unknown[]> {
     resume: note("resume"),
     results: note("results"),
     cancel: note("cancel"),
+    answer: note("answer"),
     log: note("log"),
     debug: note("debug"),
     sbatch: note("sbatch"),
