@@ -17,7 +17,7 @@ from unittest import mock
 
 from test_warm import InFolder
 
-from acme_js import AcmeError, ParallelMap, each, open_run
+from acme_js import AcmeError, ParallelMap, _node, each, open_run
 
 SUBJECTS = ["s1", "s2"]
 START = {"gain": 2, "dpi": 100, "filter": {"low": 1, "high": 40}, "bads": {"s1": [1], "s2": [2]}}
@@ -411,6 +411,16 @@ class Histories(Study):
         self.new_map(self.parsed(code, {**START, "gain": 3})[0]).compute(accept_changes=True)
         self.new_map(self.parsed(code, {**START, "gain": 3, "dpi": 1})[0]).compute()
         self.assertEqual(self.update(self.parsed(code, {**START, "gain": 4})[0]), 2)
+
+    def test_a_harmless_edit_after_an_answer(self):
+        code = LOOKUPS["item"][0]
+        self.update(self.parsed(code, START)[0])
+        edited = code.replace("return", "return 1,")
+        with self.assertRaises(AcmeError):
+            self.new_map(self.parsed(edited, {**START, "gain": 3})[0]).compute()
+        subprocess.run([*_node.acme_command(), "accept", "out"], check=True, capture_output=True)
+        fit, _ = self.parsed(f"# A note.\n{edited}", {**START, "gain": 3, "dpi": 1})
+        self.assertEqual(self.new_map(fit).plan()["kept"], 2)
 
     def test_a_detached_map_has_the_file_as_it_was_submitted(self):
         wait = (

@@ -1,6 +1,8 @@
 // When a run is started again with edited code, acme must decide whether the edit outdates its results. `CodeRecord` is
 // what the run stores about each version of its code for that comparison. `JudgedEdits` caches the decisions.
+
 import type { Edits } from "../core/edits.js";
+import type { Move } from "./project-move.js";
 
 export interface CodeRecord {
   /** A hash of the function without the texts of its modules. */
@@ -8,6 +10,11 @@ export interface CodeRecord {
   /** The modules that its `code_hash` covers. Their texts are in `.sources`. */
   readonly modules: readonly (readonly [path: string, sha256: string])[];
 }
+
+export const moveCode = ({ frame, modules }: CodeRecord, move: Move): CodeRecord => ({
+  frame,
+  modules: modules.map(([path, sha256]) => [move(path), sha256]),
+});
 
 /** Caches what edits have changed, by a hash of all that decides it. Unused answers are dropped. */
 export class JudgedEdits {

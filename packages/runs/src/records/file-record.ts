@@ -21,7 +21,7 @@ import type { StaleOutput } from "../core/observed-lines.js";
 import { NoRunError } from "../errors.js";
 import { publishRecord } from "../files/frame-files.js";
 import { isFileName } from "../files/result-names.js";
-import { type CodeRecord, JudgedEdits } from "./code-records.js";
+import { type CodeRecord, JudgedEdits, moveCode } from "./code-records.js";
 import { readEarlierAcceptances, readFileEntries } from "./migrations/schemas.js";
 import { type Move, moveBetween } from "./project-move.js";
 import type { AcceptedChange } from "./provenance.js";
@@ -125,12 +125,7 @@ export class FileRecord {
         move && one.snapshot ? { ...one, snapshot: moveSnapshot(one.snapshot, move) } : one,
       ]),
     );
-    this.codes = new Map(
-      stored?.codes?.map(([codeHash, { frame, modules }]) => [
-        codeHash,
-        { frame, modules: modules.map(([path, sha256]) => [moved(path), sha256]) },
-      ]),
-    );
+    this.codes = new Map(stored?.codes?.map(([codeHash, one]) => [codeHash, moveCode(one, moved)]));
     this.judgedEdits = new JudgedEdits(stored?.judgedEdits);
     this.acceptances = (stored?.acceptances ?? readEarlierAcceptances(acceptedEntries)).map(
       (one) =>
@@ -145,6 +140,7 @@ export class FileRecord {
     };
     this.#cwd = cwd;
     this.#savedMetadata = stored?.cwd === cwd ? this.#metadataJson() : "";
+    for (const [codeHash, code] of answers.codes) this.codes.set(codeHash, code);
     this.acceptances = [...this.acceptances, ...answers.acceptances];
     this.accepted = [...this.accepted, ...answers.accepted];
     this.inputFiles = this.inputFiles.map(([path, old]) => [path, answers.tables.get(path) ?? old]);

@@ -7,6 +7,7 @@ import { readTextNow } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { type Acceptance, moveDependency } from "../core/dependency.js";
 import { publishRecord } from "../files/frame-files.js";
+import { type CodeRecord, moveCode } from "./code-records.js";
 import { moveBetween } from "./project-move.js";
 import type { AcceptedChange } from "./provenance.js";
 import type { StoredRun } from "./run-file.js";
@@ -22,6 +23,8 @@ export interface Stop {
   readonly changes: readonly Omit<AcceptedChange, "at">[];
   /** The states that `accept` declares to be as good as those that these calls saw. */
   readonly acceptances: readonly Omit<Acceptance, "revision">[];
+  /** The map's code, whose texts are stored, so that a later edit can be compared with what was accepted. */
+  readonly code?: readonly [codeHash: string, code: CodeRecord] | undefined;
   /** Identifies the map's inputs, if they differ from the run's. Either answer lets a map go on with just these. */
   readonly inputs?: string | undefined;
   /** The hashes of changed tables, despite which `accept` lets a resume go on with the stored inputs. */
@@ -63,6 +66,9 @@ export function readAnswers(storedRun: StoredRun, cwd: string) {
         const move = moverOf(stop);
         return { revision, calls, states: states.map((one) => moveDependency(one, move)) };
       }),
+    ),
+    codes: accepting.flatMap((stop) =>
+      stop.code ? [[stop.code[0], moveCode(stop.code[1], moverOf(stop))] as const] : [],
     ),
     accepted: accepting.flatMap(({ changes, answered }) =>
       changes.map((one): AcceptedChange => ({ at: answered?.at ?? "", ...one })),

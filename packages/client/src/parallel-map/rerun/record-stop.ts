@@ -1,5 +1,13 @@
 // Stores why a command has stopped, so that `acme accept` or `acme redo` can answer for just these changes.
-import { isFileDependency, readStops, type Stop, writeStops } from "@acme/runs";
+import {
+  type CodeRecord,
+  isFileDependency,
+  readSource,
+  readStops,
+  type Stop,
+  storeSources,
+  writeStops,
+} from "@acme/runs";
 import { displayPath } from "./call-files.js";
 import type { Comparison } from "./compare-run.js";
 import { redoObstacle } from "./refusal.js";
@@ -9,13 +17,21 @@ export async function recordStop(compared: Comparison): Promise<void> {
   const { storedRun } = compared.facts;
   const earlier = readStops(storedRun).filter(({ answered }) => answered);
   const stop = await describeStop(compared);
+  if (stop?.code) await storeTexts(compared, stop.code[1]).catch(() => undefined);
   await writeStops(storedRun, stop ? [...earlier, stop] : earlier).catch(() => undefined);
+}
+
+/** The next accepted plan deletes those that no answer has accepted. */
+function storeTexts({ facts, configs }: Comparison, { modules }: CodeRecord): Promise<void> {
+  const texts = modules.flatMap(([path]) => readSource(path) ?? []);
+  return storeSources(facts.storedRun.paths, [...texts, ...configs.sources]);
 }
 
 /** Returns undefined for a stop that neither command can answer. */
 async function describeStop({
   facts,
   record,
+  code: { ofPlan },
   files: { survey },
 }: Comparison): Promise<Stop | undefined> {
   const { map, plan, inputs, changedTables } = facts;
@@ -42,5 +58,7 @@ async function describeStop({
         : one,
     ),
   }));
-  return { ...common, changes, acceptances, inputs: identity };
+  const own = record.codes.get(ofPlan.version);
+  const code = own && ([ofPlan.version, own] as const);
+  return { ...common, changes, acceptances, code, inputs: identity };
 }
