@@ -10,7 +10,7 @@ import contextlib
 import importlib
 import itertools
 import types
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
 from _acme.exemptions import catches
@@ -31,11 +31,15 @@ def parts_of_imports(nodes: list[Any], own: Collection[str]) -> Iterator[Part]:
     """``nodes`` are adjacent, and ``own`` has the last names of the user's modules."""
     for is_installed, group in itertools.groupby(nodes, lambda one: _is_installed(one, own)):
         statements = list(group)
-        parts = [part for one in statements for part in _parts_of(one, is_installed)]
+        parts = [part for one in statements for part in _distinct(_parts_of(one, is_installed))]
         bound = {pair for one in statements for pair in bindings(one)}
         if is_installed and len(dict(bound)) == len(bound):
-            parts = [one for _, one in sorted({one["code"]: one for one in parts}.items())]
+            parts = sorted(_distinct(parts), key=lambda one: one["code"])
         yield from parts
+
+
+def _distinct(parts: Iterable[Part]) -> list[Part]:
+    return list({one["code"]: one for one in parts}.values())
 
 
 def _is_installed(node: ast.stmt, own: Collection[str]) -> bool:

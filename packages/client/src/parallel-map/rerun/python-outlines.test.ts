@@ -81,6 +81,7 @@ test("unused imports", () =>
   check(
     [
       removed("import os.path", "", "x"),
+      [study("from config import LIMIT", "return LIMIT"), "import LIMIT", "import LIMIT, helper"],
       removed("from math import sqrt", "import numpy as np", "np.sqrt(x)"),
       removed("from pathlib import Path", "def plot(): return Path()", "x"),
       [study("import config, shutil", "return config.helper(shutil)"), "import shutil\nL", "L"],
