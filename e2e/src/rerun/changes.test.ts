@@ -363,7 +363,7 @@ echo 100 > a.dat`;
   const project = new Project({ ...data, "fit.sh": fit });
   const more = ["--needs", "{0}.dat", "--detach", "--then", "cat > summary"];
   await project.succeeds(...mapOf("a,b", ...more));
-  const warning = "some results are outdated (a.dat changed: call 0)";
+  const warning = "1 result is outdated: a.dat changed: call 0";
   expect(await project.succeeds("results", "out", "--wait")).toContain(warning);
   expect(readFileSync(project.path("summary"), "utf8")).toContain(warning);
   expect(await resultsOf(project)).toEqual([1, 2]);

@@ -43,7 +43,7 @@ export {
   isSameCode,
   withStates,
 } from "./core/edits.js";
-export { changedEntries, wholeUse } from "./core/entry-changes.js";
+export { changedEntries, wholeUse, withSameChanges } from "./core/entry-changes.js";
 export {
   absentFile,
   type FileStamp,

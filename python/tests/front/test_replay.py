@@ -40,7 +40,7 @@ class Release06(InStudy):
 
     def test_an_edit_stops_and_accepting_it_keeps_replicates_apart(self):
         self.edit("logged(x) * RATE", "RATE * logged(x)")
-        self.check("study((20, 0, 1))", "", "", "simulate changed.*accept_new_code")
+        self.check("study((20, 0, 1))", "", "", "(?s)simulate changed.*to keep them")
         self.check("study((40, 0, 1), (10, 0, 1), accept_new_code=True)", "40 80 10 20", "1 2")
         self.check("study((10, 6, 1), (10, 0, 1), (40, 0, 1))", "16 26 10 20 40 80", "1 2")
 
@@ -62,7 +62,7 @@ class Replicates(InStudy):
         self.check(three.format(""), "15 25 20 40 10 20", "1 1 1 2 2 2", "")
         self.edit("return x + self.shift", "return self.shift + x + 0 * sys.maxsize")
         self.edit("import config", "import config, sys")
-        self.check("study((20, 0, 1))", "", "", "Prior.of changed.*accept_new_code")
+        self.check("study((20, 0, 1))", "", "", "(?s)Prior.of changed.*to keep them")
         self.check("study((30, 0, 1), (20, 0, 1), accept_new_code=True)", "30 60 20 40", "1 2")
         self.check(three.format(""), "15 25 20 40 10 20", "")
         self.edit("RATE", "SPEED")

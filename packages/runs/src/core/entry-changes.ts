@@ -85,3 +85,21 @@ function firstChange(versions: Versions, position: Position): ChangedEntry {
   const [isNew, isRemoved] = versions.map((one) => one === undefined);
   return { ...position, event: isNew ? "is new" : isRemoved ? "was removed" : "changed" };
 }
+
+/** What a program that has turned `before` into `changed` would make of `now`. */
+export function withSameChanges(
+  [before, now]: Versions,
+  changed: ConfigTree | undefined,
+): ConfigTree | undefined {
+  if (isSame([before, changed])) return now;
+  const [nodes, ofProgram] = [alikeNodes([before, now]), alikeNodes([before, changed])];
+  if (nodes === undefined || ofProgram === undefined) return changed;
+  const [versions, own] = [entriesOf(nodes), entriesOf(ofProgram)];
+  const entries = [...new Set([...own.keys(), ...versions.keys()])].flatMap((key) => {
+    const tree = withSameChanges(versions.get(key) ?? [undefined, undefined], own.get(key)?.[1]);
+    return tree === undefined ? [] : [[key, tree] as const];
+  });
+  const [, node] = ofProgram;
+  const isAsBefore = JSON.stringify(entries) === JSON.stringify(node.entries);
+  return isAsBefore ? node : { ...node, whole: `${node.whole} ${nodes[1].whole}`, entries };
+}

@@ -18,6 +18,8 @@ interface Place {
   readonly owner: string;
   readonly name: string;
   readonly steps: readonly Step[];
+  /** Set if an import may have taken it, and so before the program's changes to the config were made. */
+  readonly isEarly?: true;
 }
 
 export interface Lookup extends Place {
@@ -65,6 +67,7 @@ interface Arguments {
   readonly args: readonly Values[];
   readonly keywords: readonly (readonly [name: string, values: Values])[];
   readonly isSpread: boolean;
+  readonly isEarly: boolean;
 }
 
 interface Scope {
@@ -73,10 +76,12 @@ interface Scope {
   readonly function?: FunctionFlows;
   readonly given?: ReadonlyMap<string, Values>;
   readonly variables: Memo;
+  /** Whether it may run during an import. */
+  readonly isEarly: boolean;
 }
 
 const unknown: Values = [null];
-const unknownCall: Arguments = { args: [], keywords: [], isSpread: true };
+const unknownCall: Arguments = { args: [], keywords: [], isSpread: true, isEarly: true };
 
 const placeAt = (owner: string, name: string): Value => ({ place: { owner, name, steps: [] } });
 const argumentNamed = (name: string): Values => [placeAt(configOwners.call, name)];
@@ -148,7 +153,12 @@ class Follower {
     const own = root && "function" in root ? this.#functionOf(root) : undefined;
     const { positional = [], named = own?.named ?? [] } = call ?? {};
     const keywords = named.map((name) => [name, argumentNamed(name)] as const);
-    const given = { args: positional.map(argumentNamed), keywords, isSpread: false };
+    const given = {
+      args: positional.map(argumentNamed),
+      keywords,
+      isSpread: false,
+      isEarly: false,
+    };
     // An input may also leave a parameter at its default.
     const calls = call || !own?.defaults ? [given] : [given, this.#withDefaults(given, own)];
     for (const one of calls) this.#useWhole(this.#call(root, one));
@@ -156,7 +166,7 @@ class Follower {
 
   #withDefaults({ keywords }: Arguments, { defaults = {} }: FunctionFlows): Arguments {
     const required = keywords.filter(([name]) => !Object.hasOwn(defaults, name));
-    return { args: [], keywords: required, isSpread: false };
+    return { args: [], keywords: required, isSpread: false, isEarly: false };
   }
 
   #functionOf(value: FunctionValue): FunctionFlows {
@@ -167,7 +177,7 @@ class Follower {
   #load(module: FlowModule): Scope {
     let scope = this.#loaded.get(module);
     if (scope !== undefined) return scope;
-    scope = { module, variables: new Memo() };
+    scope = { module, variables: new Memo(), isEarly: true };
     this.#loaded.set(module, scope);
     const { flows } = module;
     this.#isOpen ||= flows.isOpen;
@@ -186,7 +196,10 @@ class Follower {
   }
 
   #evaluate(flow: Flow, scope: Scope): Values {
-    const values = flow === null ? unknown : this.#valuesOf(flow, scope);
+    const found = flow === null ? unknown : this.#valuesOf(flow, scope);
+    // Where `from config import CFG` has bound another object than the program's, workers get that too.
+    const isImport = flow?.[0] === "attribute" && flow[1]?.[0] === "module";
+    const values = scope.isEarly && !isImport ? found.map(asEarly) : found;
     this.#note(values, scope.function ? "value" : "presence");
     return values;
   }
@@ -300,7 +313,8 @@ class Follower {
     const keywords = Object.entries(named).map(
       ([name, one]) => [name, this.#evaluate(one, scope)] as const,
     );
-    const call = (target: Value) => this.#call(target, { args, keywords, isSpread });
+    const call = (target: Value) =>
+      this.#call(target, { args, keywords, isSpread, isEarly: scope.isEarly });
     if (callee?.[0] !== "attribute" || callee[2] !== "get" || args[0] === undefined)
       return this.#evaluate(callee, scope).flatMap(call);
     return this.#evaluate(callee[1], scope).flatMap((owner) =>
@@ -320,6 +334,7 @@ class Follower {
   #enter(target: FunctionValue, call: Arguments): Values {
     const module = this.#modules.get(target.of) as FlowModule;
     const own = this.#functionOf(target);
+    const { isEarly } = call;
     const given = this.#bind(own, call, this.#load(module));
     const run = () => {
       this.#entered.add(own);
@@ -327,11 +342,11 @@ class Follower {
       this.#isOpen ||= this.#callDepth >= rerunLimits.followedCallDepth;
       if (this.#isOpen) return unknown;
       this.#callDepth += 1;
-      const returned = this.#run({ module, function: own, given, variables: new Memo() });
+      const returned = this.#run({ module, function: own, given, isEarly, variables: new Memo() });
       this.#callDepth -= 1;
       return [...returned, null];
     };
-    const key = JSON.stringify([target, [...given]]);
+    const key = JSON.stringify([target, isEarly, [...given]]);
     return this.#calls.get(key, run, (values) => this.#useWhole(values));
   }
 
@@ -396,10 +411,13 @@ class Follower {
       this.#useWhole(this.#variable(name, scope));
     const top = this.#load(scope.module);
     for (const name of [...Object.keys(flows.bindings), ...configs])
-      this.#useWhole(this.#variable(name, top));
+      this.#useWhole(this.#variable(name, top).map(asEarly));
     for (const star of flows.stars) this.#useWhole(this.#evaluate(star, top));
   }
 }
+
+const asEarly = (value: Value): Value =>
+  value !== null && "place" in value ? { place: { ...value.place, isEarly: true } } : value;
 
 /** The step that looks up a key, if that is a literal or an argument of the call. */
 function stepOf(key: Value): Step | undefined {

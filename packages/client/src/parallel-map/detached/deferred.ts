@@ -2,6 +2,7 @@
 // a provisional plan, which judges no result, and starts the supervisor without any job. The supervisor then calls
 // `awaitAndSubmit`: it waits for the earlier stages, and lets a process of its own take the second step,
 // `submitDeferred`, which compares the results with what those stages have left, and submits the jobs.
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -29,6 +30,7 @@ import {
   requestPath,
   writeRecord,
 } from "../status/records.js";
+import { StageFinder } from "../status/stages/find-stages.js";
 import { stagesText } from "../status/wait-reason.js";
 import { print } from "./run-process.js";
 import { submitAgain } from "./submit.js";
@@ -85,6 +87,7 @@ export async function submitDeferred(run: DetachRequest): Promise<number> {
       inputs: snapshotInputs(fn, inputs),
       only: run.only,
       comparison: "deferred",
+      stageOutputs: await outputsOfStages(run),
       options: {
         ...{ ...run.options, output, outputDir, resultShape, resultDtype, progress: true },
         // The first step has marked the calls that `redo` names.
@@ -106,6 +109,17 @@ export async function submitDeferred(run: DetachRequest): Promise<number> {
     await writeRecord(run, "-state", { error: message });
     return 1;
   }
+}
+
+async function outputsOfStages(run: DetachRequest): Promise<Set<string>> {
+  const finder = new StageFinder();
+  const outputs = new Set<string>();
+  for (const name of readRecord(run, "-after") ?? []) {
+    const stage = await finder.open(name);
+    const observations = stage && (await finder.observationsOf(stage));
+    for (const path of observations?.outputs.keys() ?? []) outputs.add(path);
+  }
+  return outputs;
 }
 
 /** The submitter may not have released the run yet, and a reader may be renewing its container. */

@@ -237,6 +237,8 @@ export interface MapDefinition {
    * step of a detached map that waits for earlier stages; see `detached/deferred.ts`.
    */
   readonly comparison?: "view" | "provisional" | "deferred" | undefined;
+  /** In the second step, the files that those stages have written. */
+  readonly stageOutputs?: ReadonlySet<string>;
   /** Set in a view if the interpreter is only a substitute for that of the run. */
   readonly hasOtherPython?: boolean;
   /** Set if opening the run waits for earlier stages. */

@@ -81,3 +81,6 @@ function inputsText(fieldsAt: ReturnType<typeof createInputFields>, at: number):
   });
   return [...texts, ...(fields.length > texts.length ? ["…"] : [])].join(", ");
 }
+
+/** How a warning begins that names the results whose files changed while calls ran. */
+export const changedResults = "some results are";

@@ -10,6 +10,7 @@ import {
   findLookups,
   type Lookup,
   wholeUse,
+  withSameChanges,
 } from "@acme/runs";
 import { getPickled, getPythonInfo, sourceFile } from "../../python/python-function.js";
 import { referencesAt } from "../inputs/labelled-inputs.js";
@@ -74,9 +75,10 @@ function startOf(
 ): Omit<FlowFacts, "modules" | "uses"> | undefined {
   const pickled = getPickled(fn);
   if (pickled !== undefined) {
+    if (program === undefined || inputs.isLazy) return undefined;
     const { positional } = pickled;
     const named = Object.keys(referencesAt(inputs, 0)).filter((one) => !positional.includes(one));
-    return program && { root: program.root, held: program.held, call: { positional, named } };
+    return { root: program.root, held: program.held, call: { positional, named } };
   }
   const target = getPythonInfo(fn)?.target;
   if (target === undefined) return undefined;
@@ -139,47 +141,64 @@ export function argumentEdits(changed: readonly ChangedArgument[], lookups: Look
 }
 
 function moduleEdits(map: MapInFolder, versions: ConfigVersions, lookups: Lookups): EntryEdit[] {
-  const { before, now, files, isResumed } = versions;
-  const inFiles = [...before.modules].flatMap(([path, outline]) =>
-    (outline?.configs ?? []).map((config) => ({ path, config })),
+  const { before, now, files } = versions;
+  const inTexts = [...before.modules].flatMap(([path, outline]) =>
+    (outline?.configs ?? []).map((config) => ({ path, ...config })),
   );
-  const parsed = new Set(inFiles.map(({ config }) => config.file));
+  const parsed = new Set(inTexts.map(({ file }) => file));
   const unexplained = [...files].flatMap(([file, isChanged]): EntryEdit[] =>
     isChanged && !parsed.has(file)
       ? [{ reason: `${displayPath(file, map.cwd)} changed`, of: "data" }]
       : [],
   );
-  const storedIn = ({ program }: ConfigSide, path: string, name: string) =>
-    program?.stored.find((one) => resolve(map.cwd, one[0]) === path && one[1] === name)?.[2];
-  const ofFiles = inFiles.flatMap(({ path, config }) => {
-    const { name, file } = config;
-    const isChanged = files.get(file ?? "");
-    const place = ` in ${displayPath(file ?? path, map.cwd)}`;
-    const edits = (trees: Trees) =>
-      editsOf({ owner: path, name, place, of: isChanged ? "data" : "code" }, trees, lookups);
-    const written = writtenTrees(config, now.modules.get(path), isChanged);
-    const [old, current] = [storedIn(before, path, name), storedIn(now, path, name)];
-    if (old === undefined && current === undefined) return edits(written);
-    // The program's changes are made again in a resume, but to what the files have by then.
-    return [
-      ...edits([old ?? written[0], current ?? written[1]]),
-      ...(isResumed ? edits(written) : []),
-    ];
-  });
-  const ofProgram = [before, now]
+  const onlyStored = [before, now]
     .flatMap(({ program }) => program?.stored ?? [])
-    .flatMap(([file, name]) => {
-      const path = resolve(map.cwd, file);
-      if (inFiles.some((one) => one.path === path && one.config.name === name)) return [];
-      const config = {
-        owner: path,
-        name,
-        place: ` in ${displayPath(path, map.cwd)}`,
-        of: "code",
-      } as const;
-      return editsOf(config, [storedIn(before, path, name), storedIn(now, path, name)], lookups);
-    });
-  return [...unexplained, ...ofFiles, ...ofProgram];
+    .map(([file, name]) => ({ path: resolve(map.cwd, file), name, trees: [] }))
+    .filter((one) => !inTexts.some(({ path, name }) => path === one.path && name === one.name));
+  const edits = [...inTexts, ...onlyStored].flatMap((config: PlacedConfig) => {
+    const { path, name, file } = config;
+    const isData = files.get(file ?? "") === true;
+    const place = ` in ${displayPath((isData && file) || path, map.cwd)}`;
+    const own: Config = { owner: path, name, place, of: isData ? "data" : "code" };
+    const written = writtenTrees(config, versions);
+    const trees = treesOf(config, { cwd: map.cwd, versions, inTexts });
+    const early = lookups?.filter(({ isEarly }) => isEarly);
+    return [...editsOf(own, trees, lookups), ...editsOf(own, written, early)];
+  });
+  return [...unexplained, ...edits];
+}
+
+type PlacedConfig = ModuleConfig & { readonly path: string };
+
+interface ModuleFacts {
+  readonly cwd: string;
+  readonly versions: ConfigVersions;
+  readonly inTexts: readonly PlacedConfig[];
+}
+
+/** What calls get as a variable of a module, before and now. */
+function treesOf(config: PlacedConfig, facts: ModuleFacts): Trees {
+  const { cwd, versions } = facts;
+  const storedIn = ({ program }: ConfigSide) =>
+    program?.stored.find(
+      ([file, name]) => resolve(cwd, file) === config.path && name === config.name,
+    );
+  const [old, current] = [storedIn(versions.before)?.[2], storedIn(versions.now)?.[2]];
+  const origin = originOf(config, facts);
+  const written = origin ? treesOf(origin, facts) : writtenTrees(config, versions);
+  // A resume makes the program's changes again, but to what the files have by then.
+  const renewed = current && versions.isResumed ? withSameChanges(written, current) : current;
+  return [old ?? written[0], renewed ?? written[1]];
+}
+
+/** The config from which a variable is imported, if nothing else binds it. */
+function originOf({ path, name, trees }: PlacedConfig, { versions, inTexts }: ModuleFacts) {
+  const [flow, ...others] = versions.before.modules.get(path)?.flows.bindings[name] ?? [];
+  if (trees.length > 0 || others.length > 0 || flow?.[0] !== "attribute") return undefined;
+  const [, module, original] = flow;
+  const file = module?.[0] === "module" ? `${module[1]}.py` : "\0";
+  const found = inTexts.filter((one) => one.path.endsWith(file) && one.name === original);
+  return found.length === 1 && found[0]?.trees.length ? found[0] : undefined;
 }
 
 /**
@@ -187,13 +206,15 @@ function moduleEdits(map: MapInFolder, versions: ConfigVersions, lookups: Lookup
  * statement that has become another one counts as code.
  */
 function writtenTrees(
-  { name, file, trees: [old, ofNewFile] }: ModuleConfig,
-  now: PythonOutline | null | undefined,
-  isChanged: boolean | undefined,
+  { path, name, file, trees: [old, ofNewFile] }: PlacedConfig,
+  { now, files }: ConfigVersions,
 ): Trees {
   if (file === undefined) {
-    const current = now?.configs.find((one) => one.name === name && one.file === undefined);
-    return [old ?? undefined, (current ?? { trees: [old] }).trees[0] ?? undefined];
+    const configs = now.modules.get(path)?.configs;
+    const current = old && configs?.find((one) => one.name === name && one.file === undefined);
+    return [old ?? undefined, (current ? current.trees[0] : old) ?? undefined];
   }
-  return isChanged ? [old ?? "before", ofNewFile ?? "now"] : [old ?? undefined, old ?? undefined];
+  return files.get(file)
+    ? [old ?? "before", ofNewFile ?? "now"]
+    : [old ?? undefined, old ?? undefined];
 }

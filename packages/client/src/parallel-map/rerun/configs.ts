@@ -14,6 +14,7 @@ import {
   type Source,
   type StoredRun,
   stampOf,
+  storedSource,
   type ValueDependency,
   variablesName,
 } from "@acme/runs";
@@ -66,6 +67,12 @@ export class MapConfigs {
     }
     const move = moveBetween(run.place?.cwd, map.cwd);
     const parsed = runsStoredModules(map) ? parsedFiles(record, move) : (code.parsed ?? []);
+    // A map that has waited has its files as they were submitted, unless an earlier stage has written them since.
+    for (const [marked, sha256] of map.stageOutputs ? (record.watched?.sources ?? []) : []) {
+      const path = marked.slice(0, -parsedMark.length);
+      if (isParsedFile(marked) && !map.stageOutputs?.has(path))
+        this.#today.set(this.#nameOfFile(path), storedSource(paths, marked, sha256));
+    }
     // The program of a growing map may import a module again between two calls.
     for (const path of map.inputs.growing ? [] : parsed) this.stateOf(this.#nameOfFile(path));
     const present = [...this.#today].flatMap(([name, one]) => (one ? { name, one } : []));
@@ -113,7 +120,7 @@ function readParsed(path: string): Source | undefined {
 
 function programTexts({ fn, inputs }: MapInFolder): [string, StoredVariables | StoredArgument][] {
   const pickled = getPickled(fn);
-  if (pickled?.configs === undefined) return [];
+  if (pickled?.configs === undefined || inputs.isLazy) return [];
   const { parts, arguments: args, keys: _, ...program } = pickled.configs;
   const others = Object.entries(pickled.parts).filter(([name]) => !parts.includes(name));
   const references = sharedReferences(inputs);

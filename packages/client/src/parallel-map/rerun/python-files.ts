@@ -65,13 +65,16 @@ function findImportsInSource(target: PythonTarget): UserModule[] {
   return importedPaths.map((path) => ({ path, isNeighbour: true }));
 }
 
-/** Whether a pickled or `module:name` function resumes with the module sources stored in its run. */
+/**
+ * Whether a Python function runs with the module sources stored in its run. A pickled or `module:name` function resumes
+ * so, and any map that has waited for earlier stages.
+ */
 export function runsStoredModules(
   map: Pick<MapDefinition, "fn" | "options" | "comparison">,
 ): boolean {
   const { fn, options, comparison } = map;
   const { update, plan, acceptNewCode } = options.resume ?? {};
-  const usesCurrentFiles = (update || plan || acceptNewCode) && comparison !== "deferred";
+  if (comparison === "deferred") return getPythonInfo(fn) !== undefined && isRestored(fn);
   const hasModules = getPythonInfo(fn)?.target.type === "module" || getPickled(fn) !== undefined;
-  return hasModules && isRestored(fn) && !usesCurrentFiles;
+  return hasModules && isRestored(fn) && !(update || plan || acceptNewCode);
 }

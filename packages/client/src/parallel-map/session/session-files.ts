@@ -40,7 +40,7 @@ import { recordLimits } from "@acme/runs/limits";
 import type { Client } from "../../client.js";
 import { commandSpec } from "../../command/command.js";
 import { contextStates, type ProgramState, programState } from "../options/program-state.js";
-import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
+import { changedResults, makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { acmeFileTest } from "../rerun/acme-files.js";
 import { displayPath } from "../rerun/call-files.js";
 import { commandCodeFiles } from "../rerun/code-files.js";
@@ -342,7 +342,7 @@ export class SessionFiles {
       reasons.size === 0
         ? []
         : [
-            `some results are ${state} (${firstOf(reasonTexts(reasons, nameCalls), "; ")}): ` +
+            `${changedResults} ${state} (${firstOf(reasonTexts(reasons, nameCalls), "; ")}): ` +
               `${option} computes them again`,
           ];
     const damaged = [...results].flatMap(([at, { revision }]) =>

@@ -31,7 +31,7 @@ import {
 } from "@acme/runs";
 import type { Frontend } from "@acme/runtime/text";
 import { warningsLogHint } from "../report/advice.js";
-import { makeCallsFormatter } from "../report/call-names.js";
+import { changedResults, makeCallsFormatter } from "../report/call-names.js";
 import { CallUsages } from "../report/call-usages.js";
 import { WarnedCalls } from "../report/warned-calls.js";
 import { storedAdvice } from "../rerun/stored-requests.js";
@@ -179,7 +179,14 @@ export async function describeCalls(
   frontend: Frontend = "shell",
 ): Promise<RunDescription> {
   const changes = await new ChangeCheck().of(state.storedRun, [state, callStates]);
-  return { ...(await describeRecords(state, callStates, frontend)), ...changes };
+  const described = await describeRecords(state, callStates, frontend);
+  // What the check at the end of the calls has found may have been undone since.
+  const isReplaced = (text: string) => changes.outdated !== null && text.startsWith(changedResults);
+  return {
+    ...described,
+    ...changes,
+    warnings: described.warnings.filter((one) => !isReplaced(one)),
+  };
 }
 
 async function describeRecords(
