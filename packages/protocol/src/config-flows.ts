@@ -101,6 +101,13 @@ export interface PickledConfigs extends ProgramConfigs {
   readonly parts: readonly string[];
   /** The configs that are an argument of all calls. */
   readonly arguments: readonly (readonly [name: string, tree: ConfigTree])[];
+  /** The variables and arguments that are a module's config, just as its text or its file has it. */
+  readonly origins?: readonly (readonly [
+    isArgument: boolean,
+    name: string,
+    path: string,
+    variable: string,
+  ])[];
   /** The arguments whose labels are the keys that they would look up. */
   readonly keys: readonly string[];
 }

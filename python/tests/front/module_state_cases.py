@@ -189,6 +189,16 @@ CASES = {
         },
         LAB + "@lab.scale.register\ndef _(x: int): return x * N",
     ),
+    "stored_after_an_import_has_used_it": (
+        {
+            "config.py": "CFG = {'k': 1}",
+            "lab.py": "import dataclasses\nfrom config import CFG\n"
+            "@dataclasses.dataclass\nclass Model:\n    k: int = CFG['k']\n"
+            "if CFG['k'] == 1:\n    def shift(): return 1\nelse:\n    def shift(): return 50\n"
+            "def fit(x): return Model().k * x + shift() + CFG['k']",
+        },
+        LAB + "lab.CFG['k'] = N",
+    ),
     "context_changed_after_import": (
         {
             "lab.py": "import os, pathlib\nK, HERE = int(os.getenv('K', 1)), pathlib.Path.cwd()\n"

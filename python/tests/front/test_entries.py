@@ -294,11 +294,20 @@ class Histories(Study):
         Path("config.json").write_text(json.dumps({**START, "gain": 3}))
         Path("go.log").touch()
         first.wait()
-        with self.assertWarnsRegex(UserWarning, r"CFG\['gain'\] in config.json changed"):
-            self.assertEqual(list(open_run("out").wait().results), [2, 2])
+        self.assertEqual(list(open_run("out").wait().results), [2, 2])
+        self.assertEqual(open_run("out").describe()["outdated"], 2)
         Path("config.json").write_text(json.dumps({**START, "dpi": 1}))
         described = open_run("out").describe()
         self.assertEqual((described["outdated"], described["warnings"]), (0, []))
+
+    def test_a_look_sees_the_file_behind_a_variable_or_argument(self):
+        for make in (self.variable, self.argument):
+            self.parsed("fit = None", START)
+            fit, more = make(LOOKUPS["by argument"][0], sys.modules["config"].CFG)
+            self.new_map(fit, more, make.__name__).compute(verbose=False)
+            for edit, outdated in ({"dpi": 1}, 0), ({"bads": {"s1": [1], "s2": []}}, 1):
+                Path("config.json").write_text(json.dumps(START | edit))
+                self.assertEqual(open_run(make.__name__).describe()["outdated"], outdated)
 
     def test_a_reload_of_the_config_alone(self):
         fit, _ = self.literal(LOOKUPS["item"][0], START)
@@ -308,7 +317,7 @@ class Histories(Study):
         self.assertEqual(self.update(fit), 0)
 
     def test_a_program_that_stores_in_the_config(self):
-        Path("config.py").write_text(PARSERS["json"] + "FIRST = CFG['dpi'] * 2\n")
+        Path("config.py").write_text(PARSERS["json"] + "FIRST = CFG['gain'] * 2\n")
         code = "def fit(s): return CFG['gain'], CFG['filter']['high'], FIRST"
         Path("analysis.py").write_text(f"from config import CFG, FIRST\n{code}\n")
         Path("study.py").write_text(
@@ -323,7 +332,7 @@ class Histories(Study):
             """)
         )
         said = []
-        edits = [{}, {}, {"gain": 9}, {"filter": {"high": 50}}, {"dpi": 7}]
+        edits = [{}, {}, {"dpi": 7}, {"filter": {"high": 50}}, {"gain": 9}]
         for at in range(len(edits)):
             config = {key: one for edit in [START, *edits[: at + 1]] for key, one in edit.items()}
             Path("config.json").write_text(json.dumps(config))

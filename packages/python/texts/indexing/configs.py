@@ -7,10 +7,12 @@ code. A call then depends only on those that it looks up.
 from __future__ import annotations
 
 import ast
+import base64
 import contextlib
+import pathlib
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Optional
 
 from _acme.indexing.known_names import OF_LITERALS, KnownNames, assignment_of, top_level
 from _acme.indexing.parsed_files import Parsing, parsing
@@ -19,6 +21,9 @@ from _acme.indexing.plain_data import NotPlainError, Tree, Trees
 _RECORDS = ("builtins.dict", "types.SimpleNamespace", "argparse.Namespace")
 #: A query or formula names variables and functions, which count because of it.
 _CODE = re.compile(r"(?<!\w)@\w|~.*\(")
+
+#: The versions of each stored file, in base64. None stands for the files as they are now.
+Files = Optional[Mapping[str, Sequence[str]]]
 
 
 class ModuleConfigs(NamedTuple):
@@ -34,12 +39,12 @@ class _Computed(NamedTuple):
     text: str
 
 
-def take_configs(tree: ast.Module, path: str, files: Mapping[str, Sequence[str]]) -> ModuleConfigs:
-    """``files`` has the versions of each stored file, in base64."""
+def take_configs(tree: ast.Module, path: str, files: Files) -> ModuleConfigs:
     found = ModuleConfigs([], set())
     for statement, known in top_level(tree, path):
         if (parsed := parsing(statement, known)) is not None:
-            trees = [_parsed_tree(parsed, one, known) for one in files.get(parsed.file, ())]
+            versions = _on_disk(parsed.file) if files is None else files.get(parsed.file, ())
+            trees = [_parsed_tree(parsed, one, known) for one in versions]
             found.configs.append({"name": parsed.variable, "file": parsed.file, "trees": trees})
         elif (assignment := assignment_of(statement)) is not None:
             name, value = assignment
@@ -52,6 +57,12 @@ def take_configs(tree: ast.Module, path: str, files: Mapping[str, Sequence[str]]
                     vars(statement)["value"] = ast.copy_location(literal.rest, value)
     ast.fix_missing_locations(tree)
     return found
+
+
+def _on_disk(file: str) -> list[str]:
+    with contextlib.suppress(OSError):
+        return [base64.b64encode(pathlib.Path(file).read_bytes()).decode()]
+    return []
 
 
 def _describe(value: Any) -> str:

@@ -16,12 +16,12 @@ import json
 import os
 import re
 import warnings
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
 from _acme.exemptions import catches
 from _acme.exemptions.code import PLAIN_DECORATORS
-from _acme.indexing.configs import take_configs
+from _acme.indexing.configs import Files, take_configs
 from _acme.indexing.flows import ModuleFlows
 from _acme.indexing.index import Index
 from _acme.indexing.known_names import assignment_of
@@ -62,7 +62,7 @@ def serve(wire: Any) -> None:
 
 
 def outline(
-    text: bytes, path: str, files: Mapping[str, Sequence[str]], own: Collection[str] = ()
+    text: bytes, path: str, files: Files, own: Collection[str] = ()
 ) -> dict[str, Any] | None:
     """Returns a module's parts, configs and flows, or None if this Python cannot compile it.
 

@@ -12,6 +12,7 @@ import contextlib
 import functools
 import linecache
 import os
+import pathlib
 import sys
 import types
 import warnings
@@ -20,6 +21,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy
 
+from _acme.indexing.configs import take_configs
 from _acme.indexing.flows import OF_ANY_SCOPE, Flow, ModuleFlows
 from _acme.indexing.plain_data import NotPlainError, Tree, Trees, entries_of
 from _acme.indexing.syntax import parse
@@ -58,6 +60,7 @@ class _Configs:
         self._numbers = {id(one): at for at, one in enumerate(self._functions)}
         self._trees = Trees(self._describe)
         self._classes: set[type] = set()
+        self._described: list[tuple[bool, str, Any]] = []
         self._variables = dict(self._variable_trees())
         self._of_classes = self._parts_of_classes()
 
@@ -66,6 +69,7 @@ class _Configs:
         columns = {k: one for k, one in sorted(calls.columns.items()) if one.is_counted}
         shared = ((k, one.values[0]) for k, one in columns.items() if one.is_shared)
         arguments = [(k, tree) for k, one in shared if (tree := self._tree(self._trees, k, one))]
+        self._described += [(True, name, columns[name].values[0]) for name, _ in arguments]
         if not (arguments or self._variables or self._found.modules & self._files.keys()):
             return None
         known = {**self._found.definitions, **self._found.imported}
@@ -90,6 +94,7 @@ class _Configs:
             ],
             "parts": [*self._variables, *self._of_classes, *map(str, changed)],
             "arguments": arguments,
+            "origins": [origin for one in self._described for origin in self._origins_of(*one)],
             "keys": [k for k, one in columns.items() if set(map(type, one.values)) <= set(_KEYS)],
         }
 
@@ -102,7 +107,16 @@ class _Configs:
             is_part = name in self._whole.code_parts and name != self._whole.definition.name
             if is_part and name != "initargs" and not others:
                 if tree := self._tree(self._trees, name, value):
+                    self._described.append((False, name, value))
                     yield name, tree
+
+    def _origins_of(self, is_argument: bool, name: str, value: Any) -> Iterator[list[Any]]:
+        """The module's config that this one is, if the program has left it as the files have it."""
+        for module, path in self._files.items():
+            for variable in [k for k, one in vars(sys.modules[module]).items() if one is value]:
+                written = _written_configs(path).get(variable)
+                if written and written == Trees(self._describe).of(variable, value):
+                    yield [is_argument, name, path, variable]
 
     def _parts_of_classes(self) -> list[str]:
         """The variables of the methods that ``dataclass`` has written for the configs' classes."""
@@ -174,6 +188,15 @@ def _module(name: str) -> Flow:
 def _variables_of(function: types.FunctionType) -> dict[str, Any]:
     cells = {name: value for name, _, value in definitions.closure_of(function)}
     return {**definitions.globals_of(function), **cells}
+
+
+def _written_configs(path: str) -> dict[str, Tree]:
+    with contextlib.suppress(OSError, SyntaxError, ValueError), warnings.catch_warnings():
+        warnings.simplefilter("ignore")
+        tree = ast.parse(pathlib.Path(path).read_bytes())
+        configs = take_configs(tree, os.path.abspath(path), None).configs
+        return {one["name"]: one["trees"][0] for one in configs if one["trees"]}
+    return {}
 
 
 def _variable_of(change: Change) -> tuple[str, str]:

@@ -102,6 +102,30 @@ class Authors:
         after = followed([*late, running], self.functions, self._run_by_program)
         #: Whether workers may import the modules in another directory or with other variables.
         self.has_changed_context = _changes_context(after)
+        self._cells, self._sources, self._repeated = cells, sources, repeated
+
+    def first_imports(self) -> set[str]:
+        """Those of the workers' imports that the program has run before it could store anything."""
+        if "reload" in self._possible.named or "IPython.extensions.autoreload" in sys.modules:
+            return set()
+        found: set[str] = set()
+        bound: set[str] = set()
+        for statement in (one for cell in self._cells for one in cell.body()):
+            uses = followed([statement.uses], self.functions)
+            names = _with_their_imports(list(imported_modules(statement.node)), self._sources)
+            # A module that only the program imports may be the one that stores.
+            tops = [self._sources[name].top for name in names - self._repeated]
+            others = followed(tops, self.functions)
+            if uses.is_dynamic or bound & uses.named or (names and statement.conditions):
+                break
+            if others.is_dynamic or others.assigned or others.changed:
+                break
+            found |= names & self._repeated
+            if names:
+                bound |= statement.variables
+            if "*" in bound:
+                break
+        return found
 
     def _is_of_calls(self, function: Function) -> bool:
         """The script's ``fit`` does not belong to the calls just because they run ``model.fit``."""

@@ -10,6 +10,7 @@ with their ``module_state.py``.
 from __future__ import annotations
 
 import ast
+import importlib
 import io
 import os
 import sys
@@ -90,9 +91,21 @@ class StoredState:
         return name in self._authors.program.named
 
     def steps(self) -> list[Any]:
-        """What a process does first. A module is filled before those that import it are loaded."""
+        """What a process does first. A module is filled before those that import it are loaded,
+        unless the program has loaded those before its changes.
+        """
         order = {name: at for at, name in enumerate(self._modules.files)}
-        return _steps(sorted(self.changes, key=lambda one: order[one.place.module]))
+        first = sorted(self._first_imports(), key=order.__getitem__)
+        imports = [pickler.Call(importlib.import_module, name) for name in first]
+        return [*imports, *_steps(sorted(self.changes, key=lambda one: order[one.place.module]))]
+
+    def _first_imports(self) -> set[str]:
+        """A change that undoes an edit or another context must precede the imports that use it."""
+        if not self.changes or self._authors.outdated or self._authors.has_changed_context:
+            return set()
+        modules = {one.place.module for one in self.changes}
+        is_edited = any(self._file(name).was_edited(sys.modules[name]) for name in modules)
+        return set() if is_edited or self._edited else self._authors.first_imports()
 
     def links(self) -> list[Any]:
         """What each call does first, so that it shares objects with modules as the program does."""

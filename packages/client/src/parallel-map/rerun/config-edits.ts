@@ -132,10 +132,11 @@ export function argumentEdits(changed: readonly ChangedArgument[], lookups: Look
         ? [{ reason: `${name} changed`, of: "data" }]
         : editsOf(config, [before.tree, now?.tree], lookups);
     const reason = `${name} changed, from which random numbers follow`;
-    const argument = [name, before?.reference ?? ""] as const;
+    // An argument that is no longer shared may still be the same for some calls.
+    const argument = now ? {} : { argument: [name, before?.reference ?? ""] as const };
     return [...edits, { reason, of: "data", ifDrawn: true } as const].map((one) => ({
       ...one,
-      argument,
+      ...argument,
     }));
   });
 }

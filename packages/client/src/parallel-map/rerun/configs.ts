@@ -1,9 +1,10 @@
 // The configs of a Python map are in three places besides the texts of its modules: in files that those parse, in the
 // program's variables, and in its arguments. `MapConfigs` gives each a text, which the run stores beside the modules,
 // and a dependency of the kind `entries`, whose state is the hash of that text.
+
 import { hash } from "node:crypto";
 import { join, resolve } from "node:path";
-import type { ConfigTree, ProgramConfigs } from "@acme/protocol";
+import type { ConfigTree, PickledConfigs, ProgramConfigs } from "@acme/protocol";
 import {
   type FileRecord,
   type Move,
@@ -25,6 +26,7 @@ import type { MapInFolder } from "../options/compute-options.js";
 import { displayPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 import { runsStoredModules } from "./python-files.js";
+import { outlinePython } from "./python-outlines.js";
 
 /** Among the sources of a run, a parsed file has its path with this ending, since it is not a module. */
 const parsedMark = "/(parsed)";
@@ -118,10 +120,46 @@ function readParsed(path: string): Source | undefined {
   return source && { ...source, path: path + parsedMark };
 }
 
-function programTexts({ fn, inputs }: MapInFolder): [string, StoredVariables | StoredArgument][] {
+/** The configs that the program would have now, as far as it takes them from its modules. */
+function asOnDisk(map: MapInFolder, configs: PickledConfigs): PickledConfigs {
+  const origins = (configs.origins ?? []).flatMap(([isArgument, name, path, variable]) => {
+    const source = readSource(resolve(map.cwd, path));
+    return source
+      ? { isArgument, name, variable, text: [source.path, Buffer.from(source.bytes)] as const }
+      : [];
+  });
+  const { outlines = [] } =
+    outlinePython(
+      map,
+      origins.map(({ text }) => text),
+      undefined,
+    ) ?? {};
+  const renewed = (isArgument: boolean, all: PickledConfigs["variables"]) =>
+    all.map(([name, tree]) => {
+      const at = origins.findIndex((one) => one.isArgument === isArgument && one.name === name);
+      const now = outlines[at]?.configs.find((one) => one.name === origins[at]?.variable);
+      return [name, now?.trees[0] ? withShapeOf(tree, now.trees[0]) : tree] as const;
+    });
+  return {
+    ...configs,
+    variables: renewed(false, configs.variables),
+    arguments: renewed(true, configs.arguments),
+  };
+}
+
+/** An argument that is also a variable says so in its hashes. */
+const withShapeOf = (before: ConfigTree, now: ConfigTree): ConfigTree => {
+  if (typeof before === "string" || typeof now === "string") return now;
+  const isSame = JSON.stringify(before.entries) === JSON.stringify(now.entries);
+  return isSame ? before : { ...now, shape: before.shape };
+};
+
+function programTexts(map: MapInFolder): [string, StoredVariables | StoredArgument][] {
+  const { fn, inputs } = map;
   const pickled = getPickled(fn);
   if (pickled?.configs === undefined || inputs.isLazy) return [];
-  const { parts, arguments: args, keys: _, ...program } = pickled.configs;
+  const configs = map.comparison === "view" ? asOnDisk(map, pickled.configs) : pickled.configs;
+  const { parts, arguments: args, keys: _, origins: __, ...program } = configs;
   const others = Object.entries(pickled.parts).filter(([name]) => !parts.includes(name));
   const references = sharedReferences(inputs);
   return [

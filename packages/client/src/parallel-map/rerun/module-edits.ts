@@ -85,10 +85,14 @@ export class ModuleEdits {
   };
 
   #entriesSince({ entries }: Basis): Question["entries"] {
-    const { configs } = this.#sources;
+    const { configs, today } = this.#sources;
     return Array.from(new Map([[variablesName, ""], ...entries]), ([name, state]) => {
       const path = configs.fileOf(name);
-      return [name, state, path && this.#isNoEdit(path) ? state : configs.stateOf(name)];
+      return [
+        name,
+        state,
+        path && this.#isNoEdit(path) ? state : (today.value("entries", name) ?? state),
+      ];
     });
   }
 

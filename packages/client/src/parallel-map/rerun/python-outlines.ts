@@ -24,12 +24,12 @@ interface PythonOutlines {
 /**
  * Returns undefined if Python cannot be asked.
  *
- * @param files - the versions of each config file that the modules may parse
+ * @param files - the versions of each config file that the modules may parse; by default, the file as it is now
  */
 export function outlinePython(
   { fn, options: { python }, cwd }: MapInFolder,
   modules: readonly (readonly [path: string, text: Buffer])[],
-  files: readonly (readonly [path: string, versions: readonly Buffer[]])[],
+  files: readonly (readonly [path: string, versions: readonly Buffer[]])[] | undefined,
 ): PythonOutlines | undefined {
   const target = getPythonInfo(fn)?.target;
   const source = target?.type === "source" ? target.source : undefined;
@@ -40,9 +40,11 @@ export function outlinePython(
   const input = JSON.stringify({
     names,
     modules: modules.map(([path, text]) => [path, text.toString("base64")]),
-    files: Object.fromEntries(
-      files.map(([path, versions]) => [path, versions.map((one) => one.toString("base64"))]),
-    ),
+    files: files
+      ? Object.fromEntries(
+          files.map(([path, versions]) => [path, versions.map((one) => one.toString("base64"))]),
+        )
+      : null,
   });
   return orElse(() => {
     const output = execFileSync(python, pythonArguments("outline"), {

@@ -69,8 +69,9 @@ export function lookAtToday(sources: TodaySources): Today {
     if (kind === "setting") return settings.ofSomeCalls && (settings.ofSomeCalls[name] ?? "");
     if (kind === "pointer") return settingOf(kind, name) ?? "";
     if (kind === "context") return contextStates(program).get(name) ?? settingOf(kind, name);
-    // A view takes the variables and arguments as they were stored.
-    if (settings.isUnknown && kind === "entries" && !sources.configs.fileOf(name)) return undefined;
+    // A view has no variables and arguments if the function is another user's.
+    if (settings.isUnknown && kind === "entries" && !sources.configs.fileOf(name))
+      return sources.configs.stateOf(name) || undefined;
     if (kind === "entries") return sources.configs.stateOf(name);
     if (kind === "streams") return "own";
     if (kind === "result") return runParts.get(name);
