@@ -53,10 +53,13 @@ describe("without a prompt", () => {
     );
   });
 
-  it("keeps waiting for the first worker with keepsWaiting", async () => {
-    const { line } = output();
+  it("keeps waiting for the first worker with keepsWaiting, and announces no timeout", async () => {
+    const { line, text } = output();
     const late = cluster(0, () => sleep(200));
     expect(await awaitWorkers(late, line, { ...options, keepsWaiting: true })).toBe(true);
+    expect(text()).toBe(
+      "<setup> SLURM workers ready: 0/3  [elapsed time 00:00] 2 pending: Resources, 1 queued\n",
+    );
   });
 
   it("continues with the workers that have started", async () => {

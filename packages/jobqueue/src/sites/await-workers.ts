@@ -50,10 +50,17 @@ export async function awaitWorkers(
   const workersReady = cluster.waitForWorkers(options.atLeast, { signal });
   // Avoid an unhandled rejection. The loop below awaits this promise.
   workersReady.catch(() => {});
+  const showStatus = (elapsedMs: number) => {
+    const progress = startupProgress(cluster);
+    // With `keepsWaiting`, the timeout ends only the wait for further workers.
+    const lacksSome = progress.ready > 0 && progress.ready < options.atLeast;
+    const canTimeOut = !options.keepsWaiting || lacksSome;
+    statusLine.show({ ...progress, elapsedMs, timeoutMs: canTimeOut ? timeoutMs : undefined });
+  };
   try {
     for (;;) {
       const elapsedMs = performance.now() - startMs;
-      statusLine.show({ ...startupProgress(cluster), elapsedMs, timeoutMs });
+      showStatus(elapsedMs);
       const pause = sleep(Math.min(tickMs, Math.max(timeoutMs - elapsedMs, 0)), "tick" as const);
       if ((await Promise.race([workersReady, pause])) !== "tick") break;
       if (performance.now() - startMs < timeoutMs) continue;
@@ -61,11 +68,7 @@ export async function awaitWorkers(
       if (decision !== "keep") return decision === "continue";
       timeoutMs = performance.now() - startMs + options.timeoutMs;
     }
-    statusLine.show({
-      ...startupProgress(cluster),
-      elapsedMs: performance.now() - startMs,
-      timeoutMs,
-    });
+    showStatus(performance.now() - startMs);
     return true;
   } finally {
     statusLine.end();

@@ -13,7 +13,8 @@ interface StartStatus {
   readonly ready: number;
   readonly wanted: number;
   readonly elapsedMs: number;
-  readonly timeoutMs: number;
+  /** Undefined if the wait has no end. */
+  readonly timeoutMs: number | undefined;
   /** The state of the remaining jobs, such as `3 pending: Resources`. May be empty. */
   readonly others: string;
 }
@@ -72,14 +73,16 @@ export class StatusLine {
 /** `SLURM workers ready: 2/4  [elapsed time 00:07 | timeout at 01:00] 2 pending: Resources` */
 export function statusText(status: StartStatus, system = "SLURM"): string {
   const { ready, wanted, elapsedMs, timeoutMs, others } = status;
-  const times = `[elapsed time ${formatPaddedClock(elapsedMs)} | timeout at ${formatPaddedClock(timeoutMs)}]`;
+  const timeout = timeoutMs === undefined ? "" : ` | timeout at ${formatPaddedClock(timeoutMs)}`;
+  const times = `[elapsed time ${formatPaddedClock(elapsedMs)}${timeout}]`;
   return `${system} workers ready: ${ready}/${wanted}  ${times} ${others}`.trimEnd();
 }
 
 /** Returns progressively shorter texts for narrow terminals, each starting with the most important part. */
 function shorterTexts(status: StartStatus, system: string): string[] {
   const { ready, wanted, elapsedMs, timeoutMs, others } = status;
-  const times = `${formatPaddedClock(elapsedMs)}/${formatPaddedClock(timeoutMs)}`;
+  const timeout = timeoutMs === undefined ? "" : `/${formatPaddedClock(timeoutMs)}`;
+  const times = `${formatPaddedClock(elapsedMs)}${timeout}`;
   return [
     statusText(status, system),
     `workers ready: ${ready}/${wanted} [${times}] ${others}`.trimEnd(),
