@@ -118,3 +118,37 @@ it("lets jobs end by themselves when their scheduler closes, and cancels those t
   bench.poll();
   expect(bench.wait(10_000).cancel).toEqual([refs[1]]);
 });
+
+it.each(["cancelled", "preempted", "node-failed", null] as const)(
+  "replaces jobs that had workers and ended as %s, however often",
+  (outcome) => {
+    let { bench, refs } = running(4);
+    for (let round = 0; round < 5; round++) {
+      bench.workers.clear();
+      bench.see();
+      for (const ref of refs) bench.setStatus(ref, { state: "ended", outcome, exitCode: 0 });
+      refs = bench.submit(bench.poll());
+      expect([refs.length, bench.state.failures]).toEqual([4, []]);
+      bench.runs(refs);
+    }
+  },
+);
+
+it.each([
+  [0, 1],
+  [1, 4],
+])(
+  "with %i of 8 jobs started, gives up after the waiting ones were cancelled %i times",
+  (started, times) => {
+    const bench = new Bench();
+    let waiting = bench.submit(bench.do({ type: "scale", requestId: 1, jobs: 8 }));
+    bench.runs(waiting.splice(0, started));
+    for (let round = 0; round < times; round++) {
+      expect([waiting.length, bench.state.isBroken]).toEqual([8 - started, false]);
+      for (const ref of waiting) bench.setStatus(ref, { state: "ended", outcome: "cancelled" });
+      bench.poll();
+      waiting = bench.submit(bench.wait(minute));
+    }
+    expect(bench.state.isBroken).toBe(true);
+  },
+);

@@ -123,6 +123,8 @@ export class ReconcileState {
   lateJobsUntilMs = Number.NEGATIVE_INFINITY;
   /** Recent failures, oldest first. */
   failures: Failure[] = [];
+  /** Whether a worker of any job has ever connected. */
+  hasHadWorkers = false;
   /** The slots of failed jobs whose last output is being read. */
   tails = new Set<number>();
   /** Whether submissions have been given up until the next `scale()` or `adapt()`. */

@@ -146,9 +146,9 @@ describe("shrinking", () => {
 });
 
 describe("failures", () => {
-  it("replaces a job that was killed externally", () => {
+  it("replaces a job that has failed after a pause", () => {
     const { bench, refs } = running(2);
-    bench.setStatus(refs[0] as JobRef, { state: "ended", outcome: "cancelled", word: "CANCELLED" });
+    bench.setStatus(refs[0] as JobRef, { state: "ended", outcome: "failed", word: "FAILED" });
     const out = bench.poll();
     expect(out.submit).toEqual([]);
     expect(bench.wait(2_000).submit).toEqual([{ submission: 1, count: 1 }]);

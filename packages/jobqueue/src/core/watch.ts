@@ -211,15 +211,18 @@ const blamelessOutcomes = new Set<BatchOutcome | "lost" | null>([
   "node-failed",
 ]);
 
-/**
- * Whether a job's end does not count as a failure. A job that was lost or ran out of memory counts as
- * failed only if its workers never connected.
- */
+/** Outcomes that count as a failure only if the job's workers never connected. */
+const mishapOutcomes = new Set<BatchOutcome | "lost" | null>([
+  "cancelled",
+  "out-of-memory",
+  "lost",
+  null,
+]);
+
+/** Whether a job's end does not count as a failure. */
 const isBlameless = ({ phase }: Slot, outcome: BatchOutcome | "lost" | null): boolean =>
   blamelessOutcomes.has(outcome) ||
-  ((outcome === "lost" || outcome === "out-of-memory") &&
-    phase !== "queued" &&
-    phase !== "starting");
+  (mishapOutcomes.has(outcome) && phase !== "queued" && phase !== "starting");
 
 const expectedLimitText = "timeout, at its time limit";
 const timeLimitText =
@@ -273,6 +276,9 @@ function onJobEnded(turn: StepContext, slot: Slot, outcome: BatchOutcome | "lost
   const exitedNormally = mayExit && outcome === "completed";
   recordEnd(turn, jobName(slot), endText, exitedNormally ? "info" : "warn");
   if (exitedNormally || isBlameless(slot, outcome)) return;
+  // One `scancel` also takes the jobs that still wait. Once jobs have proved to start, it counts as one failure.
+  const isCounted = state.hasHadWorkers && state.failures.at(-1)?.atMs === nowMs;
+  if (isCounted && outcome === "cancelled") return;
   recordFailure(turn, slot, `job ${jobName(slot)} ended: ${endText}`);
 }
 
@@ -302,6 +308,7 @@ export function updateWorkers(
     const workers = slot.members.filter(({ isPython }) => !isPython);
     if (workers.length > 0 || slot.workers.length > 0) reportWorkerChanges(turn, slot, workers);
     slot.workers = workers;
+    turn.state.hasHadWorkers ||= workers.length > 0;
     const isIdle = isFresh && slot.members.every(({ occupancyS }) => occupancyS === 0);
     if (slot.members.length > 0) slot.hasWork = slot.members.some((one) => one.occupancyS > 0);
     slot.isDone = isFinishing(slot) && (isIdle || slot.isDone);
