@@ -1,6 +1,7 @@
 // Sets the environment variables from which a call's libraries and programs learn how many CPUs and which
 // GPUs to use. Each slot of a worker has its own environment, which its child processes inherit.
 
+import { gpuVariableNames, gpuVariables } from "@acme/runtime";
 import { runningTask, slotEnv } from "@acme/runtime/task";
 import { threadVariables } from "@acme/runtime/text";
 import { programVariablesText } from "./map/enter-program.js";
@@ -17,13 +18,13 @@ export interface CallShare {
 export function setCallVariables({ threads, gpus, isExact }: CallShare): () => void {
   const env = slotEnv();
   const values = threads === undefined ? [] : threadVariables.map((name) => [name, `${threads}`]);
-  // By default a slot sees only its share of the worker's GPUs, even if its task has reserved them all.
-  const workerGpus = env.ACME_WORKER_GPUS;
-  if (workerGpus && (gpus ?? 0) >= workerGpus.split(",").length)
-    values.push(["CUDA_VISIBLE_DEVICES", workerGpus]);
-  const assignedGpus = gpus === 0 ? [] : runningTask()?.gpus?.slice(0, gpus && Math.ceil(gpus));
-  if (isExact && assignedGpus) values.push(["CUDA_VISIBLE_DEVICES", assignedGpus.join(",")]);
   const overrides: Record<string, string> = Object.fromEntries(values);
+  // By default a slot sees only its share of the worker's GPUs, even if its task has reserved them all.
+  const workerGpus = env.ACME_WORKER_GPUS ? env.ACME_WORKER_GPUS.split(",") : undefined;
+  const needsAll = workerGpus !== undefined && (gpus ?? 0) >= workerGpus.length;
+  const assignedGpus = gpus === 0 ? [] : runningTask()?.gpus?.slice(0, gpus && Math.ceil(gpus));
+  const devices = (isExact && assignedGpus) || (needsAll && workerGpus);
+  if (devices) Object.assign(overrides, gpuVariables(env, devices));
   const previousValues = Object.keys(overrides).map((name) => [name, env[name]] as const);
   Object.assign(env, overrides);
   return () => {
@@ -40,6 +41,6 @@ export function setCallVariables({ threads, gpus, isExact }: CallShare): () => v
  */
 export function callVariablesText(): string {
   const env = slotEnv();
-  const values = [...threadVariables, "CUDA_VISIBLE_DEVICES"].map((name) => env[name]);
+  const values = [...threadVariables, ...gpuVariableNames].map((name) => env[name]);
   return JSON.stringify(values) + programVariablesText();
 }

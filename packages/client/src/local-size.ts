@@ -3,7 +3,7 @@
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import type { LocalClusterOptions } from "@acme/cluster";
-import { machineMemoryBytes } from "@acme/runtime";
+import { listedGpus, machineMemoryBytes } from "@acme/runtime";
 import { formatBytes, pluralize } from "@acme/runtime/text";
 import { NoClusterError } from "./errors.js";
 import { optionLimits } from "./parallel-map/options/limits.js";
@@ -12,17 +12,14 @@ import { callsPerGpu, type ProvideOptions } from "./provide-options.js";
 export interface Machine {
   readonly cpus: number;
   readonly memoryBytes: number;
-  /** The GPU ids, as used in `CUDA_VISIBLE_DEVICES`. */
+  /** The GPU ids, named as by `listedGpus`. */
   readonly gpus: readonly string[];
 }
 
 export function thisMachine(): Machine {
-  const visibleGpus = process.env.CUDA_VISIBLE_DEVICES?.split(",").map((name) => name.trim());
   // CUDA counts the devices that it may open from 0, whatever their files are called.
   const listGpuDevices = () => readdirSync("/dev").filter((name) => /^nvidia\d+$/.test(name));
-  const gpus =
-    visibleGpus?.filter((name) => !/^(-\d+)?$/.test(name)) ??
-    listGpuDevices().map((_, k) => `${k}`);
+  const gpus = listedGpus(process.env) ?? listGpuDevices().map((_, k) => `${k}`);
   return { cpus: availableParallelism(), memoryBytes: machineMemoryBytes(), gpus };
 }
 
@@ -40,7 +37,7 @@ export function localSize(clusterRequest: ProvideOptions, machine: Machine): Loc
       needs.gpus,
       machine.gpus.length,
       (count: number) => pluralize(count, "GPU"),
-      ", name them in CUDA_VISIBLE_DEVICES,",
+      ", name them in CUDA_VISIBLE_DEVICES (AMD: ROCR_VISIBLE_DEVICES, Intel: ZE_AFFINITY_MASK),",
     ],
   ] as const;
   let maxCalls = Number.POSITIVE_INFINITY;

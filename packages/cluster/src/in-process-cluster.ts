@@ -6,7 +6,7 @@
 import { availableParallelism } from "node:os";
 import type { Security } from "@acme/comm";
 import { dashboardLink } from "@acme/credentials/dashboard-link";
-import { machineMemoryBytes, SharedThread } from "@acme/runtime";
+import { gpuVariables, machineMemoryBytes, SharedThread } from "@acme/runtime";
 import type { SchedulerServer } from "@acme/scheduler";
 import type { WorkerServer } from "@acme/worker";
 import type { LocalClusterOptions } from "./local-cluster.js";
@@ -132,8 +132,8 @@ export class InProcessCluster {
     const { callEnvironment } = await import("@acme/worker/spawn");
     const env = callEnvironment();
     while (this.#threads.length < count) {
-      const gpus = this.#options.gpus?.[this.#threads.length]?.join(",");
-      const thread = new SharedThread(gpus ? { ...env, CUDA_VISIBLE_DEVICES: gpus } : env);
+      const gpus = this.#options.gpus?.[this.#threads.length];
+      const thread = new SharedThread(gpus?.length ? { ...env, ...gpuVariables(env, gpus) } : env);
       this.#threads.push(thread);
       thread.runInFirstSlot(() => prepareSlot(this.#threads.length - 1));
     }

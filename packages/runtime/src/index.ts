@@ -8,6 +8,7 @@ export {
   setProgramArguments,
 } from "./command-line.js";
 export { type Deferred, deferred } from "./deferred.js";
+export { gpuVariableNames, gpuVariables, listedGpus } from "./gpu-variables.js";
 export {
   describeInherited,
   inheritedVariable,

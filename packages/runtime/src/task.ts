@@ -41,7 +41,7 @@ export interface RunningTask {
   readonly slot?: SharedThreadSlot | undefined;
   /** The worker's memory per slot. */
   readonly slotBytes?: number;
-  /** The GPUs reserved for the task, if it requested any, named as in `CUDA_VISIBLE_DEVICES`. */
+  /** The GPUs reserved for the task, if it requested any, named as by `listedGpus`. */
   readonly gpus?: readonly string[] | undefined;
   /** Aborts when the task is cancelled; soon after, the executor is killed. */
   readonly signal: AbortSignal;

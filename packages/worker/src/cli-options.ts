@@ -3,11 +3,13 @@
 //
 // The entry point is `buildWorkerOptions`. Its helpers follow: listen addresses, worker and thread counts, memory,
 // ports and GPUs.
+
 import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { interfaceAddress, isLoopback, isWildcard, urlHost } from "@acme/comm";
 import { parseBytes, parseDurationMs } from "@acme/config/units";
 import { AcmeError, UsageError, valueOfFlag } from "@acme/protocol";
+import { listedGpus } from "@acme/runtime";
 import type { Flags } from "./cli-flags.js";
 import { assignDevices } from "./exec/start.js";
 import type { FoundScheduler } from "./find-scheduler.js";
@@ -265,13 +267,13 @@ function parsePortRange(flag: string, text: string): number[] {
 }
 
 /**
- * Returns the CUDA names of the job's GPUs from the environment. Grid Engine separates them with spaces.
+ * Returns the names of the job's GPUs from the environment. Grid Engine separates them with spaces.
  *
  * @param count - the number of GPUs to assume if the environment does not list them
  */
 export function visibleGpus(count: number, environment: HostContext["environment"]): string[] {
-  const { CUDA_VISIBLE_DEVICES: cuda, SGE_HGR_gpu: gridEngine } = environment;
-  const listedDevices = (cuda ?? gridEngine)?.split(/[\s,]+/).filter((device) => device !== "");
+  const listedDevices =
+    listedGpus(environment) ?? environment.SGE_HGR_gpu?.split(/[\s,]+/).filter(Boolean);
   return listedDevices ?? Array.from({ length: count }, (_, index) => String(index));
 }
 

@@ -7,7 +7,13 @@ import { addressTowards, parseAddress, plaintextWarning, readSecurity } from "@a
 import { refuseUnlessEncrypted } from "@acme/credentials";
 import { writePidFile } from "@acme/credentials/process-space";
 import { isAcmeError, UsageError } from "@acme/protocol";
-import { inheritedVariable, isUnderNohup, machineMemoryBytes, Timer } from "@acme/runtime";
+import {
+  gpuVariables,
+  inheritedVariable,
+  isUnderNohup,
+  machineMemoryBytes,
+  Timer,
+} from "@acme/runtime";
 import { timeLimitSignal } from "@acme/runtime/values";
 import { CommanderError } from "commander";
 import { createCommand, type Flags } from "./cli-flags.js";
@@ -111,7 +117,7 @@ async function run(
   const [firstWorker] = workers;
   if (!flags.nanny && firstWorker !== undefined) {
     const { gpus } = firstWorker.worker;
-    if (gpus !== undefined) process.env.CUDA_VISIBLE_DEVICES = gpus.join(",");
+    if (gpus !== undefined) Object.assign(process.env, gpuVariables(process.env, gpus));
     return runWithoutNanny(firstWorker.worker, shutdown.signal, timeLimitController.signal);
   }
   const entry = createRequire(import.meta.url).resolve("@acme/worker/worker-process");

@@ -1,5 +1,6 @@
 // Builds the `srun` command that starts the workers of one node, and the beginning of the script that it
 // runs.
+import { gpuVariableNames } from "@acme/runtime";
 import { shellQuote } from "@acme/runtime/text";
 import { enclosingArrayVariables } from "../array-variables.js";
 import type { Command } from "../drivers/driver.js";
@@ -78,10 +79,9 @@ export function stepLines(workers: NodeWorkers): string[] {
     // Leave the CPU count unset if calls of different sizes share a worker, since no single value is right.
     ...(resources === undefined ? [`export SLURM_CPUS_PER_TASK=${cpus}`] : []),
     // Hide surplus GPUs, because the workers divide all visible GPUs among themselves.
-    ...(gpus === 0 ? [] : [limitGpus(usedGpus(workers))]),
+    ...(gpus === 0 ? [] : gpuVariableNames.map((name) => shortenList(name, usedGpus(workers)))),
   ];
 }
 
-const limitGpus = (count: number): string =>
-  `[ -z "\${CUDA_VISIBLE_DEVICES-}" ] || ` +
-  `CUDA_VISIBLE_DEVICES=$(echo "$CUDA_VISIBLE_DEVICES" | cut -d, -f1-${count})`;
+const shortenList = (variable: string, count: number): string =>
+  `[ -z "\${${variable}-}" ] || ${variable}=$(echo "$${variable}" | cut -d, -f1-${count})`;

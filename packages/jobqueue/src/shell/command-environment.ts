@@ -1,5 +1,6 @@
 // The environment variables of a batch system's command. Queries get settings that fix the form of
 // their output. Submissions get none of them, because a job inherits the environment of its submission.
+import { gpuVariableNames } from "@acme/runtime";
 import type { Command } from "../drivers/driver.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -33,10 +34,6 @@ const slurmJobVariables = [
   "PMI_*",
   "PMIX_*",
 ];
-const slurmGpuVariables = [
-  ...["CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES"],
-  ...["GPU_DEVICE_ORDINAL", "ZE_AFFINITY_MASK"],
-];
 /** A non-array job would inherit these variables and mistake them for its own index. */
 const pbsArrayVariables = ["PBS_ARRAY_INDEX", "PBS_ARRAY_ID", "PBS_ARRAYID", "MOAB_JOBARRAY*"];
 
@@ -59,7 +56,7 @@ export function commandEnvironment(
 function isParentJobVariable(name: string, env: Environment): boolean {
   if (matches(name, pbsArrayVariables)) return true;
   if ((env.SLURM_JOB_ID ?? env.SLURM_JOBID) === undefined) return false;
-  if (matches(name, slurmGpuVariables))
+  if (matches(name, gpuVariableNames))
     return (env.SLURM_JOB_GPUS ?? env.SLURM_STEP_GPUS) !== undefined;
   return matches(name, slurmJobVariables) && !matches(name, slurmSettings);
 }

@@ -43,6 +43,7 @@ export const foreignVariables = {
   /** A call gets its own share of the node's GPUs and cores. */
   shares: oneOf(
     "(?:CUDA|ROCR|HIP)_VISIBLE_DEVICES CUDA_DEVICE_ORDER CUDA_MPS_(?:PIPE|LOG)_DIRECTORY",
+    "GPU_DEVICE_ORDINAL ZE_AFFINITY_MASK",
     "(?:OMP|MKL|OPENBLAS|GOTO|BLIS|NUMEXPR|NUMBA|RAYON|JULIA)_NUM_THREADS",
   ),
   /** Node and acme tune each process with these. */

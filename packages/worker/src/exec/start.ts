@@ -1,6 +1,8 @@
 // The startup settings of executors: entry files, Node options, heap limit and visible GPUs. Executors
 // always run compiled files, even when this package runs from source.
+
 import { Worker, type WorkerOptions } from "node:worker_threads";
+import { gpuVariables } from "@acme/runtime";
 import { tsxIn } from "@acme/runtime/text";
 
 /** The compiled programs of executors. */
@@ -88,7 +90,7 @@ export function slotEnvironments(
 ): SlotEnvironment[] {
   if (devices === undefined || slotCount === 1) return new Array<SlotEnvironment>(slotCount);
   return assignDevices(devices, slotCount).map((slotDevices) => ({
-    CUDA_VISIBLE_DEVICES: slotDevices.join(","),
+    ...gpuVariables(process.env, slotDevices),
     ACME_WORKER_GPUS: devices.join(","),
   }));
 }

@@ -3,7 +3,7 @@
 //
 // Start at the message handler at the end: the nanny's `start` message calls `run`. The variables at the top
 // let the handlers of signals and messages work before the worker exists.
-import { deferred, type LogRecord, leaveLostFolder } from "@acme/runtime";
+import { deferred, gpuVariables, type LogRecord, leaveLostFolder } from "@acme/runtime";
 import { timeLimitSignal } from "@acme/runtime/values";
 import { recordMemoryKill } from "../exec/process-executor.js";
 import { exitCodes, shellLimits } from "../limits.js";
@@ -31,7 +31,8 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
   orphanGraceMs = options.orphanGraceMs ?? orphanGraceMs;
   leaveLostFolder(options.name);
   // Set this before any library that reads it is loaded.
-  if (options.gpus !== undefined) process.env.CUDA_VISIBLE_DEVICES = options.gpus.join(",");
+  if (options.gpus !== undefined)
+    Object.assign(process.env, gpuVariables(process.env, options.gpus));
   try {
     const hooks = {
       onStuck: (reason: string) => sendToNanny({ type: "stuck", reason }),
