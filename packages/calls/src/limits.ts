@@ -121,6 +121,16 @@ export const observerLimits = Object.freeze({
   abandonedMs: 24 * 60 * 60_000,
 });
 
+/** Limits for telling the versions of a container's image apart. */
+export const imageLimits = Object.freeze({
+  /** An image up to this size is compared by its content. */
+  hashedBytes: 16 * 2 ** 20,
+  /** How much of a larger file is read for the header and the table of contents of a SIF file. */
+  headerBytes: 64 * 2 ** 10,
+  /** How long Docker or Podman may take to name an image's id. */
+  engineMs: 10_000,
+});
+
 /** Limits for noticing that calls disturb each other through files. */
 export const overwriteLimits = Object.freeze({
   /** A file that was last changed this long before the session began is no call's. */

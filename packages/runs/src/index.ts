@@ -28,6 +28,7 @@ export {
   isFileDependency,
   isListedAtStart,
   isRead,
+  ownImage,
   privateStateMark,
   type RevisionRecord,
   type Today,

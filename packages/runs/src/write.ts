@@ -10,6 +10,7 @@ export {
   isValueDependency,
   keyOf,
   moveDependency,
+  ownImage,
   privateStateMark,
   type ValueKind,
 } from "./core/dependency.js";

@@ -14,6 +14,7 @@ import {
   isFileDependency,
   isUntouched,
   type ObservedLine,
+  ownImage,
   type StaleOutput,
   stampOf,
   wholeRun,
@@ -23,6 +24,7 @@ import { getOrInsert, orElse } from "@acme/runtime/values";
 import type { DeclaredFiles } from "../command/declared-files.js";
 import type { CommandSpec } from "../command/program-result.js";
 import { observerLimits } from "../limits.js";
+import { workersImage } from "../observe/call-images.js";
 import { SeenFolders } from "../observe/current-state.js";
 import { type FileActivity, fileActivity } from "../observe/file-activity.js";
 import { scriptText } from "../observe/file-roles.js";
@@ -183,7 +185,9 @@ export class SessionWatch {
   /** Returns the entries for what this slot has not recorded yet. */
   newCommonEntries({ variables, software, executed }: CommonUse): Dependency[] {
     const { searchPath } = this.rules;
-    const entries: Dependency[] = [];
+    const entries = this.#isNew("image", ownImage)
+      ? workersImage(() => this.userFilesFor({ env: process.env }))
+      : [];
     for (const name of variables) {
       const kind = name.startsWith("=") ? "context" : "variable";
       if (this.#isNew(kind, name) && isUsersVariable(name))

@@ -6,14 +6,20 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { folderNames, statOf, type ValueKind } from "@acme/runs/write";
 import { getOrInsert, orElse } from "@acme/runtime/values";
+import { imageState } from "./image-state.js";
 import type { FileStats } from "./record-file.js";
 import { softwareVersion } from "./software.js";
 
 export const pathState = (isFolder: boolean, bytes: number): string =>
   isFolder ? "folder" : bytes === 0 ? "empty" : "file";
 
-/** Returns undefined for the kinds that do not depend on files alone. */
-export function currentValue(kind: ValueKind, path: string): string | undefined {
+/**
+ * Returns undefined for the kinds that do not depend on files alone.
+ *
+ * @param before - the state with which the answer is compared
+ */
+export function currentValue(kind: ValueKind, path: string, before?: string): string | undefined {
+  if (kind === "image") return imageState(path, before);
   if (kind === "software") return softwareVersion(path);
   if (kind === "link") {
     // Asking for the status first makes NFS look the name up again.

@@ -21,6 +21,7 @@ import { isLog, isNote, knownFolders } from "@acme/runtime/exemptions";
 import { tryLstat } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
+import { CallImages } from "./call-images.js";
 import { pathState, type SeenFolders } from "./current-state.js";
 import { cacheUse, isCode, outputOf, settingsUse } from "./file-roles.js";
 import { acmePackageOf } from "./node-packages.js";
@@ -100,6 +101,7 @@ class ActivityBuilder {
   readonly #rules: ActivityRules;
   readonly #uses = new PathUses((paths) => paths.find((one) => this.#isTracked(one)));
   readonly #gaps = new Set<ObservationGap>();
+  readonly #images = new CallImages();
   readonly #variables = new Set<string>();
   readonly #software = new Set<string>();
   readonly #executed = new Set<string>();
@@ -125,6 +127,7 @@ class ActivityBuilder {
     };
     const holders = this.#holdingFolders();
     for (const [path, use] of this.#uses.byPath) {
+      if (this.#images.holds(path) && use.written === undefined) continue;
       const role = this.#rules.userFiles.roleOf(path);
       if (role !== "data") {
         if (role === "cache" && this.#isOfLoadedLibrary(path)) continue;
@@ -148,14 +151,17 @@ class ActivityBuilder {
       activity.outputs.push(output);
       if (use.read !== undefined) activity.used.push(["updated", path, output[2] ?? absentFile]);
     }
-    for (const entry of [...this.#listingEntries(), ...this.#linkEntries(), ...this.#runEntries()])
-      activity.used.push(entry);
+    const { startMs, userFiles } = this.#rules;
+    const images = this.#images.entries(startMs, userFiles, (path) => this.#isWrittenByCall(path));
+    const others = [...this.#listingEntries(), ...this.#linkEntries(), ...this.#runEntries()];
+    for (const entry of others) if (!this.#images.holds(entry[1])) activity.used.push(entry);
+    activity.used.push(...images);
     return {
       ...activity,
       measured: this.#measuredEntries(),
       openedForUpdate: this.#uses.openedForUpdate,
       variables: this.#variables,
-      software: this.#software,
+      software: new Set([...this.#software].filter((path) => !this.#images.holds(path))),
       executed: this.#executed,
       gaps: [...this.#gaps],
     };
@@ -187,6 +193,8 @@ class ActivityBuilder {
       this.#gaps.add(`${basename(record.path)} ${gapReasons[reason] ?? reason}`.trim());
     if (kind === "V") this.#variables.add(record.path);
     if (kind === "G" || kind === "H" || !record.path.startsWith("/")) return;
+    this.#images.add(record);
+    if (kind === "B" || kind === "E") return;
     if (kind === "P") {
       this.#addPattern(record);
       return;

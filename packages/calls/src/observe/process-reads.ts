@@ -70,7 +70,7 @@ export class ProcessReads {
 }
 
 function hasChanged(entry: Dependency): boolean {
-  if (isValueDependency(entry)) return (currentValue(entry[0], entry[1]) ?? entry[2]) !== entry[2];
+  if (isValueDependency(entry)) return (currentValue(...entry) ?? entry[2]) !== entry[2];
   if (isFileDependency(entry)) {
     const now = stampOf(entry[1]);
     return now === undefined ? !isAbsent(entry[2]) : !isUntouched(entry[2], now);

@@ -24,6 +24,8 @@ type RecordKind =
   | "U" // opened to read and write
   | "X" // executed
   | "C" // loaded as code
+  | "B" // started as the image of a container
+  | "E" // Docker or Podman, with a line of `otherPath` for each argument
   | "T" // tested and found
   | "L" // listed
   | "S" // asked for its size
@@ -60,7 +62,7 @@ export const gapRecord = (reason: string, program = ""): string => `G ${reason}\
 /** Skips what is not a whole record, as after a write to a full disk. */
 export function* parseRecords(text: string): Generator<FileRecord> {
   const recordPattern =
-    /(?:([RUXCTLSYZH])((?: \d+){7})|([WADMFNPQKJVIO])|G ([a-z]+))\0([^\0]*)\0([^\0]*)\0/g;
+    /(?:([RUXCBTLSYZH])((?: \d+){7})|([WADMFNPQKJVIOE])|G ([a-z]+))\0([^\0]*)\0([^\0]*)\0/g;
   for (const [
     ,
     readKind,

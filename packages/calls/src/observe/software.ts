@@ -74,9 +74,9 @@ export function softwareVersion(path: string): string {
     : moduleHash(path);
 }
 
-/** A program's start has its build id. Its time would not do, since a reinstallation renews that. */
-function programHash(path: string, bytes: number): string {
-  const start = Buffer.alloc(Math.min(bytes, observerLimits.programBytes));
+/** Returns the first bytes of a file, with zeros for what cannot be read. */
+export function readStart(path: string, bytes: number): Buffer {
+  const start = Buffer.alloc(bytes);
   orElse(() => {
     const file = openSync(path, "r");
     try {
@@ -85,6 +85,12 @@ function programHash(path: string, bytes: number): string {
       closeSync(file);
     }
   }, 0);
+  return start;
+}
+
+/** A program's start has its build id. Its time would not do, since a reinstallation renews that. */
+function programHash(path: string, bytes: number): string {
+  const start = readStart(path, Math.min(bytes, observerLimits.programBytes));
   return `#${bytes} ${hash("sha256", start).slice(0, 16)}`;
 }
 

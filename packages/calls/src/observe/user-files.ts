@@ -224,6 +224,18 @@ export class UserFiles {
     return folder.startsWith(root) && !this.#sharesFolderWithProject(folder, root);
   }
 
+  /** When the run was planned. */
+  get lookedMs(): number {
+    return this.#run.lookedMs;
+  }
+
+  /** Whether a later plan will find a file, whoever owns it. It does not on a node's own disk, or among temporary ones. */
+  isLasting(path: string): boolean {
+    const isPassing =
+      this.#placeOf(path) === "unrelated" && !this.#isToolsFolder(join(dirname(path), "/"));
+    return !isPassing && this.isSharedWithSubmitter(path);
+  }
+
   isTemporary(path: string): boolean {
     return this.#placeOf(path) === "temporary";
   }

@@ -54,11 +54,17 @@ export class CallUses {
     });
   }
 
+  /** Whether the call has read a file, or has run in the image that holds it. */
+  hasRead(path: string): boolean {
+    const image = [...this.#evidence.observations.images].find((one) => path.startsWith(`${one}/`));
+    return this.reads().has(image ?? path) || this.reads().has(path);
+  }
+
   /** Whether the call has recorded the version of a file that it got. */
   hasOwnVersion(path: string): boolean {
     const isOwn = ([kind, name, state]: Dependency) =>
       name === path && (kind === "named" || state === "absent");
-    return this.reads().has(path) || this.#attempts.some(({ used }) => used.some(isOwn));
+    return this.hasRead(path) || this.#attempts.some(({ used }) => used.some(isOwn));
   }
 
   /** An earlier release saw no tests, so its calls may have asked about any file that none of them read. */

@@ -10,6 +10,7 @@ import {
   type FileGroup,
   isFileDependency,
   isValueDependency,
+  ownImage,
   privateStateMark,
 } from "./dependency.js";
 import type { Difference } from "./difference.js";
@@ -66,6 +67,7 @@ export function observedChange(
     const reason = `the variable ${name} ${event}`;
     return leadsElsewhere(before, call, run) ? { verdict: "doubtful", reason } : undefined;
   }
+  if (kind === "image") return imageChange(difference, run);
   if (isValueDependency(now)) return valueChange(difference, run);
   if (kind === "listing") return listingChange(difference, call, run);
   if (kind === "glob") return namesChange("outdated", unseenNames(difference, call), run);
@@ -100,6 +102,18 @@ export function fileChange(
 
 const keyNameOf = (state: string): string =>
   state.slice(0, Math.max(0, state.indexOf(privateStateMark)));
+
+/** Without its image, a result is no worse than before, and cannot be computed again. */
+function imageChange({ before, now }: Difference, { shown }: RunFacts): Change {
+  const [, name] = before;
+  const verdict = before[2] === "" || now[2] === "" ? "doubtful" : "outdated";
+  const describe = (one: string) => (one === "" ? "no image" : `the image ${shown(one)}`);
+  const [was = name, is = name] =
+    name === ownImage ? [before, now].map(([, , state]) => `${state}`.replace(/^\S* /, "")) : [];
+  if (was !== is)
+    return { verdict, reason: `acme ran in ${describe(was)}, and now runs in ${describe(is)}` };
+  return { verdict, reason: `${describe(is)} ${now[2] === "" ? "is gone" : "changed"}` };
+}
 
 function valueChange(
   { before, now }: Difference,

@@ -41,6 +41,7 @@ export type NamesKind = "listing" | "glob";
  * - `entries`: the hash of a stored text that has the entries of configs: `file PATH` for a file that a module parses,
  *   `argument NAME`, or {@link variablesName}. Only the entries that a call looks up count; see `edits.ts`.
  * - `software`: the version of an installed package or program, named by its path.
+ * - `image`: the version of a container's image, named by its path or by its tag and engine; see also {@link ownImage}.
  * - `program`: the file that the submitting program's PATH gives for a name.
  * - `search`: the folders of a variable such as PYTHONPATH in the submitting program.
  * - `interpreter`: the Python or Node that runs the function.
@@ -61,6 +62,7 @@ export type ValueKind =
   | "version"
   | "entries"
   | "software"
+  | "image"
   | "program"
   | "search"
   | "config"
@@ -73,6 +75,9 @@ export const contextNames = { commandLine: "=command line", timeZone: "=time zon
 
 /** The name of the `entries` that a Python program's variables have. */
 export const variablesName = "variables";
+
+/** The name of the `image` in which the submitting program runs. Its state is a hash and the path, or empty if none. */
+export const ownImage = "";
 
 /** The state of a variable that holds a credential, whatever its value. */
 export const credentialState = "set";
@@ -95,7 +100,7 @@ export const isFileDependency = (one: Dependency): one is FileDependency =>
 
 /** Whether the call has read the content of this entry's file. */
 export const isRead = ([kind]: Dependency): boolean =>
-  kind === "file" || kind === "code" || kind === "updated";
+  kind === "file" || kind === "code" || kind === "updated" || kind === "image";
 
 export const keyOf = ([kind, name]: Dependency): string => `${kind} ${name}`;
 
@@ -118,8 +123,12 @@ export interface Today {
   withHash(path: string, stamp: FileStamp): FileStamp;
   /** The sorted entries of a folder, either the visible or the hidden ones. Subfolders end in a slash. */
   names(folder: string, isHidden?: boolean): readonly string[];
-  /** Undefined if this machine cannot tell, which is no change. */
-  value(kind: ValueKind, name: string): string | undefined;
+  /**
+   * Undefined if this machine cannot tell, which is no change.
+   *
+   * @param before - the state with which the answer is compared, which may spare reading an image
+   */
+  value(kind: ValueKind, name: string, before?: string): string | undefined;
 }
 
 /**

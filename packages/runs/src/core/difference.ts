@@ -87,12 +87,12 @@ function changedValue(
   recorder: Recorder,
   { today, outputs }: Surroundings,
 ): ValueDependency | undefined {
-  const now = today.value(kind, name) ?? before;
+  const now = today.value(kind, name, before) ?? before;
   // An earlier release did not record which versions were installed.
   if (now === before || (kind === "software" && before === "")) return undefined;
   if (kind === "result" && withoutMark(now) === withoutMark(before)) return undefined;
   const left = outputs.get(name);
-  if (left === undefined) return [kind, name, now];
+  if (left === undefined || kind === "image") return [kind, name, now];
   // Another call may have written the path since. Only its disappearance is somebody else's doing.
   const isLost = kind === "path" && now === "absent" && left.stamp && !isAbsent(left.stamp);
   // The loss of a folder that the run made matters only to the call whose outputs it held.

@@ -61,6 +61,8 @@ export class Observations {
   readonly outputs = new Map<string, OutputHistory>();
   /** Files that some attempt has read. */
   readonly opened = new Set<string>();
+  /** The names of the images in which some attempt has run. */
+  readonly images = new Set<string>();
   readonly versions = new Set<string>();
   /** The versions of large files that workers have hashed. */
   readonly hashes: (readonly [path: string, hashed: FileStamp])[] = [];
@@ -122,7 +124,10 @@ export class Observations {
   }
 
   #addOpened(entries: readonly Dependency[]): void {
-    for (const entry of entries) if (isRead(entry)) this.opened.add(entry[1]);
+    for (const entry of entries) {
+      if (isRead(entry)) this.opened.add(entry[1]);
+      if (entry[0] === "image") this.images.add(entry[1]);
+    }
   }
 
   #addOutput(attempt: Attempt, [path, how, stamp]: Output): void {

@@ -71,10 +71,8 @@ interface MapFacts {
 }
 
 /** The state of judging one subject. */
-interface Inquiry extends CallFacts, Viewpoint {
+interface Inquiry extends CallFacts, Viewpoint, Pick<CallUses, "hasRead" | "hasOwnVersion"> {
   readonly findings: Finding[];
-  /** Whether the call has recorded the version of a file that it got. */
-  hasOwnVersion(path: string): boolean;
 }
 
 const none: readonly never[] = [];
@@ -100,8 +98,8 @@ export class Verdicts {
     const { outputs, shown, updates } = map;
     this.#evidence = evidence;
     this.#map = map;
-    const value: Today["value"] = (kind, name) =>
-      kind === "version" ? map.code.version : today.value(kind, name);
+    const value: Today["value"] = (kind, name, before) =>
+      kind === "version" ? map.code.version : today.value(kind, name, before);
     this.#surroundings = { today: { ...today, value }, outputs, activeUntilMs, isIgnored };
     const shadowed = shadowFinder(evidence);
     const { opened } = observations;
@@ -246,6 +244,7 @@ export class Verdicts {
       reads: () => uses.reads(),
       places: () => uses.places(),
       mayGoBySize: (path, folder) => uses.mayGoBySize(path, folder, isEarlier),
+      hasRead: (path) => uses.hasRead(path),
       hasOwnVersion: (path) => uses.hasOwnVersion(path),
     };
     for (const attempt of attempts) this.#judgeObserved(attempt, inquiry, isSource);
@@ -277,7 +276,8 @@ export class Verdicts {
       const [kind, name] = one.before;
       // Scripts count through the code's hash, but it knows only those that the call could have run.
       const isScript = scripts.has(name) && one.before[2] !== "absent";
-      if (isScript || (isIgnored(name) && kind !== "declared" && !isNamed(name))) return undefined;
+      const isIgnorable = kind !== "declared" && kind !== "image";
+      if (isScript || (isIgnorable && isIgnored(name) && !isNamed(name))) return undefined;
       if (isSource && (kind === "output" || kind === "declared")) return undefined;
       if (kind !== "named") return observedChange(one, inquiry, this.#runFacts);
       const group = inquiry.groups.find(({ files }) => files.includes(name));
@@ -412,7 +412,7 @@ export class Verdicts {
       );
       this.#addFindings(this.#comparer.compareOnce(key, inquiry), inquiry, (one) => {
         const [, path] = one.before;
-        if (inquiry.reads().has(path)) return undefined;
+        if (inquiry.hasRead(path)) return undefined;
         const change = fileChange("doubtful", one, this.#runFacts);
         if (!snapshot.changed?.includes(path)) return change;
         return {
@@ -470,7 +470,7 @@ export class Verdicts {
     if (codeData.has(name) || (kind === "variable" && settings.some((one) => one[1] === name)))
       return "setting";
     if (kind === "entries" && name === variablesName) return "code";
-    return /^(?:code|module|version|software|program|search|interpreter|config)$/.test(kind)
+    return /^(?:code|module|version|software|image|program|search|interpreter|config)$/.test(kind)
       ? "code"
       : "data";
   }

@@ -28,13 +28,16 @@ export class FileSurvey {
   /** The current version of each file. Undefined for a deleted file. */
   readonly present = new Map<string, FileVersion | undefined>();
   readonly #table: FileTable;
+  readonly #images: ReadonlySet<string>;
   /** Files that the user has named or declared. They are hashed whole at any size. */
   readonly #namedPaths = new Set<string>();
   #hashBytesLeft: number = rerunLimits.hashedHereBytes;
   #sampledFilesLeft: number = rerunLimits.sampledFiles;
 
-  constructor(table: FileTable) {
+  /** @param images - these count by what calls have recorded of them, so they are never hashed */
+  constructor(table: FileTable, images: ReadonlySet<string> = new Set()) {
     this.#table = table;
+    this.#images = images;
   }
 
   /** Records the state of a path that the user has given. Returns whether it is, or used to be, a file. */
@@ -109,15 +112,19 @@ export class FileSurvey {
     return this.#hashLarge(paths, hashOnWorkers);
   }
 
+  hashable(): (readonly [path: string, version: FileVersion | undefined])[] {
+    return [...this.present].filter(([path]) => !this.#images.has(path));
+  }
+
   /** The files that have only samples. */
   #sampledFiles(): (readonly [path: string, version: FileStamp])[] {
-    return [...this.present].flatMap(([path, version]) =>
+    return this.hashable().flatMap(([path, version]) =>
       version?.samples && !version.sha256 ? [[path, version] as const] : [],
     );
   }
 
   #unhashedPaths(): string[] {
-    return [...this.present].flatMap(([path, version]) => {
+    return this.hashable().flatMap(([path, version]) => {
       if (version === undefined || version.sha256 !== undefined || version.names !== undefined)
         return [];
       return version.samples === undefined || this.#isHashedWhole(path) ? path : [];

@@ -148,7 +148,8 @@ function describeWatched(map: MapInFolder, { codeFiles, files }: Comparison): st
       "input folder",
     ),
     ...countIfAny(countFiles("needed"), "needed file"),
-    ...countIfAny(observations.opened.size, "opened file"),
+    ...countIfAny(observations.opened.size - observations.images.size, "opened file"),
+    ...countIfAny(observations.images.size, "image"),
     ...countIfAny(countCommon("variable"), "variable"),
     ...countIfAny(countCommon("software"), "installed package"),
   ];

@@ -98,7 +98,7 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   const killed = killedCalls(request);
   for (const line of killed) observations.add(line);
   for (const [path, hashed] of observations.hashes) record.table.adopt(path, hashed);
-  const survey = new FileSurvey(record.table);
+  const survey = new FileSurvey(record.table, observations.images);
   const named = new NamedFiles(map, { survey, observations, code });
   const needed = await named.inspectCallFiles(storedRun, calls);
   const settings = mapSettings(map, code.scripts);

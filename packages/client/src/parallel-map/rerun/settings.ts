@@ -5,8 +5,8 @@
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { type CommandSpec, templateText, variableState } from "@acme/calls";
-import { type Pointers, rerunLimits, stampOf, type ValueDependency } from "@acme/runs";
+import { type CommandSpec, currentValue, templateText, variableState } from "@acme/calls";
+import { ownImage, type Pointers, rerunLimits, stampOf, type ValueDependency } from "@acme/runs";
 import { orElse } from "@acme/runtime/values";
 import { commandSpec } from "../../command/command.js";
 import { getPickled, getPythonInfo } from "../../python/python-function.js";
@@ -61,7 +61,8 @@ export function mapSettings(map: MapInFolder, scripts: readonly string[]): MapSe
   }
   const counted = [...searchVariables, ...entries.map(([, name]) => name)];
   const found = pointerVariables(map.program?.variables ?? process.env, map.cwd, counted);
-  return { ...rest, entries: [...entries, ...found.entries], pointers: found.pointers };
+  const image: ValueDependency = ["image", ownImage, currentValue("image", ownImage) ?? ""];
+  return { ...rest, entries: [...entries, ...found.entries, image], pointers: found.pointers };
 }
 
 /**

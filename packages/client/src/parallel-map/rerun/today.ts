@@ -8,6 +8,7 @@ import {
   type FileRecord,
   type FileSurvey,
   folderNames,
+  ownImage,
   type RevisionRecord,
   statOf,
   type Today,
@@ -52,15 +53,18 @@ export function isProgramAsPlanned(
 /** Whether only the submitting program knows this state. Software counts where its installation can be seen. */
 const isOfProgram = (kind: string, name: string): boolean =>
   /^(?:variable|pointer|context)$/.test(kind) ||
-  (kind === "software" && statOf(dirname(name)) === undefined);
+  (kind === "image" && name === ownImage) ||
+  (/^(?:software|image)$/.test(kind) &&
+    name.startsWith("/") &&
+    statOf(dirname(name)) === undefined);
 
 export function lookAtToday(sources: TodaySources): Today {
   const { survey, record, settings, program, storedModules, runParts } = sources;
   const names = new Map<string, readonly string[]>();
-  const values = new Map<string, string | undefined>();
+  const values = new Map<string, readonly [string | undefined]>();
   const settingOf = (kind: string, name: string) =>
     settings.entries.find((entry) => entry[0] === kind && entry[1] === name)?.[2];
-  const readValue: Today["value"] = (kind, name) => {
+  const readValue: Today["value"] = (kind, name, before) => {
     const moved = kind === "software" ? sources.movedPython.softwareState(name) : undefined;
     if (moved !== undefined) return moved;
     if (kind === "path" && sources.movedPython.isAbovePython(name)) return undefined;
@@ -79,7 +83,7 @@ export function lookAtToday(sources: TodaySources): Today {
     if (kind === "interpreter" || kind === "search" || kind === "config")
       return settingOf(kind, name);
     if (kind === "program") return findProgram(name, settings.searchPath ?? "");
-    return currentValue(kind, name);
+    return currentValue(kind, name, before);
   };
   return {
     file(path) {
@@ -89,6 +93,9 @@ export function lookAtToday(sources: TodaySources): Today {
     withHash: (path, stamp) => record.table.withHash(path, stamp),
     names: (folder, isHidden = false) =>
       getOrInsert(names, `${isHidden} ${folder}`, () => folderNames(folder, isHidden)),
-    value: (kind, name) => getOrInsert(values, `${kind} ${name}`, () => readValue(kind, name)),
+    value(kind, name, before) {
+      const key = `${kind} ${name}${kind === "image" ? `\0${before}` : ""}`;
+      return getOrInsert(values, key, () => [readValue(kind, name, before)] as const)[0];
+    },
   };
 }

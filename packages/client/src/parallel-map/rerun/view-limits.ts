@@ -17,9 +17,9 @@ export const checkLimits = Object.freeze({
 });
 
 /** @throws if too many files have new times, and may have their old content */
-export function assertQuickToHash({ present }: FileSurvey, { table }: FileRecord): void {
+export function assertQuickToHash(survey: FileSurvey, { table }: FileRecord): void {
   let bytes = 0;
-  for (const [path, now] of present)
+  for (const [path, now] of survey.hashable())
     if (now !== undefined && !hasHash(now) && table.mayHaveContentOf(path, now)) bytes += now.bytes;
   if (bytes > checkLimits.hashedBytes)
     throw new Error("too many of its files were touched or copied; a dry run compares them");

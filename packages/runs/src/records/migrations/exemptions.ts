@@ -60,7 +60,7 @@ export function adoptUnrecorded(
 function missingSettings({ settings }: RevisionRecord, evidence: Evidence): ValueDependency[] {
   const known = new Set(settings.map(keyOf));
   const wasExcused = ([kind, name]: ValueDependency) =>
-    kind === "pointer" || kind === "context" || (kind === "variable" && formerlyForeign.test(name));
+    /^(?:pointer|context|image)$/.test(kind) || (kind === "variable" && formerlyForeign.test(name));
   return evidence.settings.filter((entry) => wasExcused(entry) && !known.has(keyOf(entry)));
 }
 
