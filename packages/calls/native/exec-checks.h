@@ -23,6 +23,19 @@ static int is_launcher(const char *path) {
   return 0;
 }
 
+static int is_container_runtime(const char *path) {
+  return is_named(name_of(path), "apptainer") || is_named(name_of(path), "singularity");
+}
+
+// Whether `container-start.h` can take over, once such a program has loaded the library.
+static int can_enter_containers(void) {
+#ifdef __GLIBC__
+  return mount_table == NULL;
+#else
+  return 0;
+#endif
+}
+
 extern const ElfW(Ehdr) __ehdr_start __attribute__((visibility("hidden")));
 
 // AddressSanitizer's library aborts unless it is the first that the program loads.
@@ -77,7 +90,9 @@ static int is_known_as_observed(const char *path) {
 static const char *binary_gap(int fd, const ElfW(Ehdr) *head, const char *path) {
   if (memcmp(head->e_ident, __ehdr_start.e_ident, EI_VERSION) != 0) return "architecture";
   if (head->e_machine != __ehdr_start.e_machine) return "architecture";
-  if (is_go(fd, head)) return "go";
+  int is_runtime = is_container_runtime(path);
+  if (is_runtime && !can_enter_containers()) return "launcher";
+  if (!is_runtime && is_go(fd, head)) return "go";
   ElfW(Phdr) segments[16];
   char loader[256] = {0};
   off_t dynamic = 0;
@@ -90,7 +105,7 @@ static const char *binary_gap(int fd, const ElfW(Ehdr) *head, const char *path) 
   if (loader[0] == 0) return "static";
   if (dynamic == 0 || !is_same_file(loader, loader_path)) return "loader";
   if (needs_sanitizer(fd, head, dynamic)) return "sanitizer";
-  if (is_known_as_observed(path)) return NULL;
+  if (is_runtime || is_known_as_observed(path)) return NULL;
   for (long at = 0; at < count && at < head->e_phnum; at++) {
     int is_code = segments[at].p_type == PT_LOAD && segments[at].p_flags & PF_X;
     if (is_code && opens_files_itself(fd, &segments[at])) return "kernel";

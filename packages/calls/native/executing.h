@@ -15,7 +15,9 @@ static const char *exec_gap(const char *file, int searches, char *const *argv, c
   }
   int starts_step = strcmp(name_of(path), "srun") == 0;
   const char *gap = starts_step ? srun_gap(path, argv, env) : program_gap(path, 0);
-  return gap ?: environment_gap(env, file);
+  gap = gap ?: environment_gap(env, file);
+  if (gap && is_recording() && count_of(argv) > 0) record_unobserved_images(path, argv);
+  return gap;
 }
 
 // Declares `gap`, and `passed`: the program's environment. Copies are on the stack, for vfork.

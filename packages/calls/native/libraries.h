@@ -5,7 +5,8 @@
 static pid_t loading_pid;
 
 static int is_users_library(const char *path) {
-  return strchr(path, '/') && !is_system_library(path) && !is_in_package(path);
+  if (strchr(path, '/') == NULL) return 0;
+  return is_moved(path) || (!is_system_library(path) && !is_in_package(path));
 }
 
 // The state of the loader's list when we last went through it. The loader's own lock guards this.

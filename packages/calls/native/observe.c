@@ -1,6 +1,6 @@
 // A library for LD_PRELOAD that appends a record to the file $ACME_FILE_RECORDS whenever a program
-// uses a file or a folder. `src/observe` compiles it, which defines LAUNCHERS, OBSERVED_PROGRAMS
-// and RECORD_BYTES, and interprets the records.
+// uses a file or a folder. `src/observe` compiles it, which defines LAUNCHERS, OBSERVED_PROGRAMS,
+// RECORD_BYTES, CONTAINER_ENTRY and CONTAINER_VARIABLES, and interprets the records.
 //
 // A record is three strings that each end in NUL: a head, a path and a second string, which is
 // empty unless stated. Paths are absolute, but may have `.`, `..` and links in them. In a head, `v`
@@ -11,6 +11,7 @@
 //   U v   opened to read and write, and not truncated  as for R
 //   X v   executed                                     as for R
 //   C v   loaded as code that stays in the process
+//   B v   used as a container's image: file or folder  as for R
 //   W     created, truncated or opened only to write   as for R
 //   A     opened to append; R follows if also to read  as for R
 //   D     removed, whether file or folder
@@ -26,7 +27,10 @@
 //   I     used as installed software: a package's file, or the folder of an environment module
 //   H v   written, read or removed, as its overwrite   a mark; see `overwrites/marks.ts`
 //         log then was; the path has no links
-//   G r   is the name of a program that is not wholly observed, for the lower-case reason r
+//   G r   is the name of a program that is not wholly observed, for the lower-case reason r.
+//         For the reason `container`, it is an image, and the second string the container's id.
+//         The reason `entered` closes the gap of that id: a program in the container is observed
+//   E     executed, and is Docker or Podman            a line for each argument, as far as they fit
 //
 // A pattern has the syntax of fnmatch: *, ?, [..] and [!..], and ** as a component for any depth.
 //
@@ -35,7 +39,8 @@
 //   Q     listed by Python, not on behalf of a glob    "stat" if the user's code called os.scandir
 //   S v   the user's code asked for its size
 //   Y v   the user's code asked for its age
-//   V     is the name of an environment variable that the user's code read, whether set or not
+//   V     is the name of an environment variable that the user's code read, whether set or not.
+//         The library writes it for a container's runtime, with "container" as the second string
 //   O     names a part of another run that was read    its state; see `run-reads.ts`
 //
 // The library must never change what a program does:
@@ -66,6 +71,7 @@
 #include <sys/sysmacros.h>
 #include <sys/uio.h>
 #include <sys/utsname.h>
+#include <time.h>
 #include <unistd.h>
 
 _Static_assert(sizeof(long) == 8, "only 64-bit systems are supported");
@@ -80,13 +86,17 @@ static char records_path[256];  // Empty if this process records nothing.
 static const char *library_path = "", *loader_path = "";
 static int is_stopped;  // If set, we make no system calls, and pass on none of our variables.
 static int is_srun;     // If set, what this process reads is SLURM's, and is not recorded.
+// In a container, its mounts: for each a kind and two strings; see `host-paths.h`. Otherwise NULL.
+static const char *mount_table;
 
 static void start(void);
 
 // Each part uses only those before it.
 #include "wrapping.h"
 #include "records.h"
+#include "host-paths.h"
 #include "trail.h"
+#include "mount-table.h"
 #include "python-imports.h"
 #include "path-tests.h"
 #include "links.h"
@@ -100,6 +110,8 @@ static void start(void);
 #include "srun.h"
 #include "modules.h"
 #include "spawn-actions.h"
+#include "container-options.h"
+#include "container-start.h"
 #include "executing.h"
 
 static void stop_recording(const char *reason) {
@@ -117,6 +129,8 @@ static void start(void) {
   loading_pid = syscall(SYS_getpid);
   const char *path = value_of(environ, RECORDS), *asked = value_of(environ, "ACME_CHECK_PROGRAM=");
   if (path && strlen(path) < sizeof records_path) strcpy(records_path, path);
+  int is_in_container = STARTS_WITH(records_path, CONTAINER_FOLDER);
+  if (is_in_container) start_in_container(asked != NULL);
   set_task_id(value_of(environ, "ACME_TASK_ID="));
   // A server through which Python reads other runs writes its own records, of the kind O.
   if (value_of(environ, "ACME_RUN_READS=")) is_stopped = 1;
@@ -127,6 +141,7 @@ static void start(void) {
   // Julia loads every library with RTLD_DEEPBIND.
   if (strcmp(name, "julia") == 0) record_gap("deepbind", name);
   record_new_libraries();
+  if (asked && is_in_container) answer_probe(asked);
   // This is how a worker learns whether the first program of a call can be observed.
   if (asked) record_gap(command_gap(asked, environ) ?: "none", asked);
 }

@@ -44,13 +44,25 @@ static long logged_since(const char *path) {
   return found.st_mtim.tv_sec;
 }
 
+static uint64_t key_of_path(const Record *path) {
+  if (path->length >= sizeof path->bytes) return 0;
+  return (uint64_t)hash_on(2166136261, path->bytes, path->length) << 32 |
+         hash_on(1, path->bytes, path->length);
+}
+
+static __attribute__((noinline)) uint64_t key_on_host(const char *path) {
+  Record translated;
+  translated.length = 0;
+  return add_translated(&translated, path) ? key_of_path(&translated) : 0;
+}
+
 static __attribute__((noinline)) uint64_t key_of(int fd) {
   Record place;
   place.length = 0;
   add_place(&place, fd);
-  if (place.length >= sizeof place.bytes) return 0;
-  return (uint64_t)hash_on(2166136261, place.bytes, place.length) << 32 |
-         hash_on(1, place.bytes, place.length);
+  if (mount_table == NULL || place.length >= sizeof place.bytes) return key_of_path(&place);
+  place.bytes[place.length] = 0;
+  return key_on_host(place.bytes);
 }
 
 // The size and a hash, of evenly spread blocks if the file is large.
@@ -71,9 +83,9 @@ static __attribute__((noinline)) uint64_t content_of(int fd, off_t size) {
 
 // Returns how many notes a log has, after appending `note` unless it is NULL, or -1 after an error.
 static long use_log(uint64_t key, const Note *note) {
-  char link[sizeof records_path + 8], name[17];
+  char name[17];
   // Opening the folder makes NFS forget that it had no such log.
-  int folder = open_unrecorded(logs_link(link), O_RDONLY | O_DIRECTORY);
+  int folder = open_logs();
   if (folder < 0) return -1;
   int flags = O_CLOEXEC | (note ? O_WRONLY | O_APPEND | O_CREAT : O_RDONLY);
   int fd = open_at(folder, hexadecimal(name, key), flags, 0666);

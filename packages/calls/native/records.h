@@ -124,13 +124,23 @@ static int store(int fd, const Record *record) {
 
 static void after_recording(const Record *record);
 
-static void append(const Record *record) {
+static void append_translated(const Record *record);
+static int is_moved(const char *path);
+
+static void mark_incomplete(void) { syscall(SYS_fchmodat, AT_FDCWD, records_path, 0700); }
+
+static void append_as_is(const Record *record) {
   if (is_srun && !strchr("WAG", record->bytes[0])) return;
   int is_whole = record->length <= sizeof record->bytes;
   int fd = is_whole ? open_unrecorded(records_path, O_RDWR | O_APPEND) : -1;
-  if (fd < 0 || !store(fd, record)) syscall(SYS_fchmodat, AT_FDCWD, records_path, 0700);
+  if (fd < 0 || !store(fd, record)) mark_incomplete();
   if (fd >= 0) syscall(SYS_close, fd);
   if (is_whole) after_recording(record);
+}
+
+static void append(const Record *record) {
+  if (mount_table && record->length <= sizeof record->bytes) append_translated(record);
+  else append_as_is(record);
 }
 
 static int is_recording(void) { return records_path[0] != 0 && !is_stopped; }
@@ -172,7 +182,8 @@ static int is_installed(const char *path) {
       "/usr/share",     "/usr/include",   "/usr/local/bin", "/usr/local/sbin",
       "/usr/local/lib", "/usr/local/share", NULL,
   };
-  if (path[0] != '/') return 0;
+  // A container may have the user's folder in such a place.
+  if (path[0] != '/' || is_moved(path)) return 0;
   if (strstr(path, "/lib/python3") || is_in_package(path)) return 1;
   return is_system_library(path) || is_below(path, folders);
 }
@@ -194,30 +205,41 @@ static void record_path(char kind, const struct stat *version, int folder, const
 }
 
 // `fd` is the file that `path` leads to, or -1 if it is not open.
+static void record_opened(char kind, const struct stat *version, int folder, const char *path, int fd) {
+  Record record;
+  begin(&record, kind, version);
+  add_path(&record, folder, path);
+  if (fd >= 0) add_place(&record, fd);
+  add(&record, "", 1);
+  append(&record);
+}
+
+// As `record_opened`, but only for a regular file.
 static void record_file(char kind, int folder, const char *path, int fd) {
   if (!is_recording() || path[0] == 0) return;
   if (STARTS_WITH(path, "/proc/") || STARTS_WITH(path, "/sys/")) return;
   int saved = errno, has_version = strchr("RUXC", kind) != NULL;
   struct stat found = {.st_mode = S_IFREG, .st_nlink = 1};
   int is_found = fd >= 0 ? stat_at(fd, "", &found) : !has_version || stat_at(folder, path, &found);
-  if (is_found && S_ISREG(found.st_mode) && found.st_nlink > 0) {
-    Record record;
-    begin(&record, kind, has_version ? &found : NULL);
-    add_path(&record, folder, path);
-    if (fd >= 0) add_place(&record, fd);
-    add(&record, "", 1);
-    append(&record);
-  }
+  if (is_found && S_ISREG(found.st_mode) && found.st_nlink > 0)
+    record_opened(kind, has_version ? &found : NULL, folder, path, fd);
+  errno = saved;
+}
+
+// Appends a record whose strings are no paths.
+static void record_words(const char *head, const char *first, const char *second) {
+  if (!is_recording()) return;
+  int saved = errno;
+  Record record;
+  record.length = 0;
+  add(&record, head, strlen(head) + 1);
+  add(&record, first, strlen(first) + 1);
+  add(&record, second, strlen(second) + 1);
+  append_as_is(&record);
   errno = saved;
 }
 
 static void record_gap(const char *reason, const char *program) {
-  if (!is_recording()) return;
-  int saved = errno;
-  Record record = {"G ", 2};
-  add(&record, reason, strlen(reason) + 1);
-  add(&record, program, strlen(program) + 1);
-  add(&record, "", 1);
-  append(&record);
-  errno = saved;
+  char head[32] = "G ";
+  record_words(strcat(head, reason), program, "");
 }

@@ -27,6 +27,30 @@ WRAP(int, setenv, (const char *name, const char *value, int replaces)) {
 
 static char *logs_link(char *into) { return strcat(strcpy(into, records_path), ".logs"); }
 
+static __attribute__((noinline)) int open_logs_in_container(const char *link) {
+  char folder[PATH_BYTES] = {0};
+  if (syscall(SYS_readlinkat, AT_FDCWD, link, folder, sizeof folder - 1) <= 0) return -1;
+  errno = 0;
+  int fd = open_host_folder(folder);
+  // A gap would be copied to the trail, which is what has failed.
+  if (fd < 0 && errno != ENOENT) mark_incomplete();
+  return fd;
+}
+
+// Opens the folder of the trails and overwrite logs. Returns -1 if there is none.
+static int open_logs(void) {
+  char link[sizeof records_path + 8];
+  logs_link(link);
+  return mount_table ? open_logs_in_container(link) : open_unrecorded(link, O_RDONLY | O_DIRECTORY);
+}
+
+static int has_logs(void) {
+  char link[sizeof records_path + 8];
+  if (mount_table == NULL) return syscall(SYS_faccessat, AT_FDCWD, logs_link(link), F_OK) == 0;
+  int folder = open_logs();
+  return folder >= 0 && syscall(SYS_close, folder) == 0;
+}
+
 static int ends_with(const char *text, const char *end) {
   return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
 }
@@ -52,6 +76,15 @@ static long first_record_at(int records, long size) {
   return low;
 }
 
+// On the host this makes do with one request to the file server. `path` is room for that.
+static int open_trail(const char *name, char *path) {
+  int flags = O_WRONLY | O_CREAT | O_CLOEXEC;
+  if (!mount_table) return open_at(AT_FDCWD, strcat(strcat(logs_link(path), "/"), name), flags, 0666);
+  int folder = open_logs(), trail = folder < 0 ? -1 : open_at(folder, name, flags, 0666);
+  if (folder >= 0) syscall(SYS_close, folder);
+  return trail;
+}
+
 // Copies the rest of the records, and after them `next`, which the next copy will overwrite.
 static int copy_records(int records, const char *name, Stretch *copied, const Record *next) {
   char bytes[1024];
@@ -59,8 +92,7 @@ static int copy_records(int records, const char *name, Stretch *copied, const Re
   // A write beyond `ulimit -f` would kill the program.
   if (syscall(SYS_prlimit64, 0, RLIMIT_FSIZE, NULL, &limit) != 0) return 0;
   if (limit.rlim_cur < 2 * RECORD_BYTES) return 0;
-  strcat(strcat(logs_link(bytes), "/"), name);
-  int trail = open_at(AT_FDCWD, bytes, O_WRONLY | O_CREAT | O_CLOEXEC, 0666), is_whole = trail >= 0;
+  int trail = open_trail(name, bytes), is_whole = trail >= 0;
   for (long count; is_whole && (count = read_at(records, bytes, sizeof bytes, copied->end)) > 0;) {
     is_whole = syscall(SYS_pwrite64, trail, bytes, count, copied->end - copied->start) == count;
     copied->end += count;
@@ -81,7 +113,7 @@ static int is_repeated(const Record *change, const Stretch *copied) {
 // Brings the trail up to date. It is begun only if `begins` is set.
 static __attribute__((noinline)) void extend_trail(int begins, const Record *change) {
   char path[sizeof records_path + 32];
-  if (is_srun || (begins && syscall(SYS_faccessat, AT_FDCWD, logs_link(path), F_OK) != 0)) return;
+  if (is_srun || (begins && !has_logs())) return;
   if (marker_path(path) == NULL) return;
   int marker = open_at(AT_FDCWD, path, O_RDWR | O_CLOEXEC | (begins ? O_CREAT : 0), 0600);
   if (marker < 0) return;
@@ -107,8 +139,14 @@ static int is_checkpoint_name(const char *path) {
 static void after_recording(const Record *record) {
   const char *path = record->bytes + strlen(record->bytes) + 1;
   char kind = record->bytes[0];
-  if (kind == 'G' || (strchr("RUXNTLPK", kind) && !is_installed(path)))
+  if (kind == 'G' || (strchr("RUXNTLPKB", kind) && !is_installed(path)))
     extend_trail(kind == 'U' && is_checkpoint_name(path), NULL);
+}
+
+static __attribute__((noinline)) void announce_translated(const Record *change) {
+  Record translated;
+  if (translate(change, &translated) && translated.length <= sizeof translated.bytes)
+    extend_trail(1, &translated);
 }
 
 // Call it before the change. `from` is the old name for the kind M, and otherwise NULL.
@@ -121,6 +159,7 @@ static __attribute__((noinline)) void announce(char kind, int folder, const char
   add_path(&record, folder, path);
   if (from) add_path(&record, from_folder, from);
   else add(&record, "", 1);
-  if (record.length <= sizeof record.bytes) extend_trail(1, &record);
+  if (record.length <= sizeof record.bytes)
+    mount_table ? announce_translated(&record) : extend_trail(1, &record);
   errno = saved;
 }

@@ -35,13 +35,6 @@
 #define SYS_execveat NUMBER_OF(322, 362, 354, 281)
 #endif
 
-// A library for other machines must not need the versions that glibc 2.34 gave to these.
-#if defined PORTABLE && defined __GLIBC__
-__asm__(".symver dlsym, dlsym@" OLDEST_GLIBC);
-__asm__(".symver dlvsym, dlvsym@" OLDEST_GLIBC);
-__asm__(".symver dlerror, dlerror@" OLDEST_GLIBC);
-#endif
-
 typedef struct {
   void *function;  // NULL if the C library lacks it.
   int is_known;

@@ -92,7 +92,7 @@ export {
   tooManyFiles,
 } from "./observe/software.js";
 export { UserFiles } from "./observe/user-files.js";
-export { isUsersVariable, variableState } from "./observe/variables.js";
+export { containerVariables, isUsersVariable, variableState } from "./observe/variables.js";
 export { callAttachedPython } from "./python/attached-python.js";
 export { provideLineHub } from "./python/line-hubs.js";
 export type { PythonResult } from "./python/python-result.js";

@@ -29,6 +29,7 @@ import { ancestorsOf, normalizePath, type PathUse, PathUses } from "./path-uses.
 import { type FileRecord, type FileStats, parseRecords } from "./record-file.js";
 import { softwareOf } from "./software.js";
 import type { UserFiles } from "./user-files.js";
+import { isContainerVariable } from "./variables.js";
 
 /** A path that existed before the call touched it. */
 export interface FoundPath {
@@ -79,6 +80,8 @@ const gapReasons: Readonly<Record<string, string>> = {
   deepbind: "is loaded with RTLD_DEEPBIND",
   environment: "was started with another environment",
   library: "was started where the library is missing",
+  container: "is a container in which the library has not loaded",
+  mount: "is mounted from an unknown place",
   sandbox: "runs in a sandbox",
   unreadable: "cannot be examined",
   records: "records were lost, or too many",
@@ -191,7 +194,8 @@ class ActivityBuilder {
     const { kind, reason = "", otherPath, stats } = record;
     if (kind === "G" && !isLibraryProbe(record))
       this.#gaps.add(`${basename(record.path)} ${gapReasons[reason] ?? reason}`.trim());
-    if (kind === "V") this.#variables.add(record.path);
+    if (kind === "V" && (otherPath !== "container" || isContainerVariable(record.path)))
+      this.#variables.add(record.path);
     if (kind === "G" || kind === "H" || !record.path.startsWith("/")) return;
     this.#images.add(record);
     if (kind === "B" || kind === "E") return;

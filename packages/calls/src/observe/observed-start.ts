@@ -1,7 +1,8 @@
 // acme learns which files a program uses by preloading a library into it (`native/observe.c`). `ObservedStart`
 // checks that the program can load the library, provides the environment variables that preload it, and reads its
 // records. A program that cannot load it runs unobserved.
-import { realpathSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
+import { resolve } from "node:path";
 import { hasSameSizeAndTime, stampFrom, stampOf } from "@acme/runs/write";
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
@@ -14,6 +15,7 @@ export const observationOff = "observation is turned off";
 
 interface StartOptions {
   readonly program: string;
+  readonly args?: readonly string[];
   readonly folder: string;
   readonly env: CallRecords["env"];
   /** The number of the call, unless the process serves several. */
@@ -61,6 +63,14 @@ function checkObservable(
   return result;
 }
 
+/** What the library records when an observed program executes Docker or Podman. */
+function dockerRecord({ program, args = [], folder, env }: StartOptions): string {
+  if (!/(?:^|\/)(?:docker|podman)$/.test(program)) return "";
+  const folders = program.includes("/") ? [""] : (env.PATH ?? "").split(":");
+  const path = folders.map((one) => resolve(folder, one, program)).find((one) => existsSync(one));
+  return path === undefined ? "" : `E\0${path}\0${args.join("\n")}\0`;
+}
+
 /** The observation of one program and its descendants. */
 export class ObservedStart {
   /** What to add to the program's environment. Empty if it is not observed. */
@@ -86,7 +96,9 @@ export class ObservedStart {
       // The worker enters the call's folder, so no record of the program shows the links on the way.
       const realFolder = realpathSync.native(start.folder);
       this.#programRecords =
-        records + (realFolder === start.folder ? "" : `J\0${start.folder}\0${realFolder}\0`);
+        records +
+        dockerRecord(start) +
+        (realFolder === start.folder ? "" : `J\0${start.folder}\0${realFolder}\0`);
       if (!isObservable) return;
       this.#file = new RecordFile(library.folder, start.callId);
       // Ours comes last, since a sanitizer's library must be first. A map within a call has it already.

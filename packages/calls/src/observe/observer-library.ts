@@ -21,6 +21,7 @@ import {
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
 import { RecordFile, removeAbandonedRecords } from "./record-file.js";
+import { containerVariables } from "./variables.js";
 
 /**
  * Programs that pass their environment to other hosts, root folders, users or loaders. A `*` stands for
@@ -35,7 +36,7 @@ const launchers: readonly string[] = [
   ...["mpiexec_mpt", "mpprun", "orterun", "orted", "prterun", "prte", "prted", "prun", "oshrun"],
   ...["hydra_pmi_proxy", "hydra_bstrap_proxy", "hydra_persist"],
   ...["ibrun", "aprun", "jsrun", "lrun", "charmrun"],
-  ...["apptainer", "singularity", "run-singularity", "docker", "docker-compose", "udocker"],
+  ...["docker", "docker-compose", "udocker"],
   ...["podman", "podman-compose", "podman-hpc", "podman-remote", "nerdctl", "enroot", "enroot-*"],
   ...["shifter", "sarus", "ch-run", "ch-run-oci", "runc", "crun", "bwrap", "proot", "firejail"],
   ...["flatpak", "flatpak-spawn", "snap", "systemd-run", "systemd-nspawn"],
@@ -46,7 +47,7 @@ const launchers: readonly string[] = [
 ];
 
 const compilerOptions = [
-  ...["-std=gnu11", "-O1", "-shared", "-fPIC", "-fno-delete-null-pointer-checks"],
+  ...["-std=gnu11", "-O1", "-s", "-shared", "-fPIC", "-fno-delete-null-pointer-checks"],
   // A thread that is cancelled in `open` unwinds through the library.
   "-fasynchronous-unwind-tables",
   // Lazy binding needs much stack, which a signal handler may lack.
@@ -54,7 +55,15 @@ const compilerOptions = [
   `-DRECORD_BYTES=${observerLimits.recordBytes}`,
   `-DLAUNCHERS=${launchers.map((name) => `"${name}"`).join()}`,
   `-DOBSERVED_PROGRAMS=${observedPrograms.map((name) => `"${name}"`).join()}`,
+  `-DCONTAINER_VARIABLES="${containerVariables}"`,
 ];
+
+/**
+ * The library must load with any glibc from 2.17 on, on other machines and in containers. Linking it to this
+ * host's libc would demand this host's versions of symbols, and `dlsym` in libc, where it is only since 2.34.
+ * So it names no versions, and needs only libdl, which needs libc.
+ */
+const glibcOptions = ["-nodefaultlibs", "-Wl,--no-as-needed", "-l:libdl.so.2", "-lgcc"];
 
 export interface ObserverLibrary {
   readonly path: string;
@@ -95,7 +104,10 @@ function findLibrary(): ObserverLibrary | string {
     removeAbandonedRecords(folder);
     if (existsSync(library.path)) return library;
     const failure = installLibrary(library.path, stem);
-    if (failure === undefined && orElse(() => libraryLoads(library), false)) return library;
+    if (failure === undefined && orElse(() => libraryLoads(library), false)) {
+      copyAtomically(library.path, `${library.path}.without-libdl`, withoutLibdl);
+      return library;
+    }
     // The next place may work if this one is full, or mounted `noexec`. Only a library that loads may stay.
     cleanUpSync(library.path);
     reason = failure ?? "the library does not load";
@@ -111,10 +123,13 @@ const run = (program: string, args: readonly string[], env = process.env) =>
 
 function libraryStem(): string {
   const sources = namesInSync(sourceFile("."))
-    .filter((name) => /\.(?:c|h|ld)$/.test(name))
+    .filter((name) => /\.(?:c|h|ld|sh)$/.test(name))
     .sort()
     .map((name) => readFileSync(sourceFile(name), "utf8"));
-  const digest = hash("sha256", JSON.stringify([sources, compilerOptions])).slice(0, 12);
+  const digest = hash("sha256", JSON.stringify([sources, compilerOptions, glibcOptions])).slice(
+    0,
+    12,
+  );
   return `observe-${digest}-${process.arch}`;
 }
 
@@ -160,14 +175,16 @@ function installLibrary(path: string, stem: string): string | undefined {
 }
 
 /** Returns why that failed, if it did. */
-function compile(path: string, moreOptions: readonly string[] = []): string | undefined {
+function compile(path: string): string | undefined {
   const outputPath = `${path}.${randomUUID()}`;
   // The cc of a conda environment builds for another C library.
   const compiler = existsSync("/usr/bin/cc") ? "/usr/bin/cc" : "cc";
   const versions = ["-Xlinker", `--version-script=${sourceFile("versions.ld")}`];
-  const files = ["-o", outputPath, sourceFile("observe.c"), "-ldl"];
+  const entry = JSON.stringify(readFileSync(sourceFile("container-entry.sh"), "utf8"));
+  const files = ["-o", outputPath, `-DCONTAINER_ENTRY=${entry}`, sourceFile("observe.c")];
+  const libraries = libcName().startsWith("glibc") ? glibcOptions : ["-ldl"];
   const env = { PATH: `/usr/bin:/bin:${process.env.PATH}`, TMPDIR: dirname(path) };
-  const args = [...compilerOptions, ...versions, ...files, ...moreOptions];
+  const args = [...compilerOptions, ...versions, ...files, ...libraries];
   const { status, error } = run(compiler, args, env);
   if (status !== 0) {
     cleanUpSync(outputPath);
@@ -182,21 +199,30 @@ function compile(path: string, moreOptions: readonly string[] = []): string | un
 const portableName = `observe-${process.arch}.so`;
 
 /**
- * Compiles a library that also loads with an older glibc than this host's, for `python/hatch_build.py`.
+ * Compiles the library for `python/hatch_build.py`.
  *
  * @returns why that failed, if it did
  */
 export const compilePortableLibrary = (folder: string): string | undefined =>
-  // Before glibc 2.34, `dlsym` is in a library of its own.
-  compile(join(folder, portableName), ["-DPORTABLE", "-s", "-Wl,--no-as-needed", "-l:libdl.so.2"]);
+  compile(join(folder, portableName));
+
+/**
+ * Makes the library need libc in place of libdl. That is an empty file since glibc 2.34, so an image that has
+ * only what its programs need lacks it.
+ */
+function withoutLibdl(bytes: Buffer): Buffer {
+  const at = bytes.indexOf("\0libdl.so.2\0");
+  if (at >= 0) bytes.write("\0libc.so.6\0", at);
+  return bytes;
+}
 
 /** Copies a file so that no other process sees a part of it. Returns whether that succeeded. */
-function copyAtomically(from: string, to: string): boolean {
+function copyAtomically(from: string, to: string, change = (bytes: Buffer) => bytes): boolean {
   const tempPath = `${to}.${randomUUID()}`;
   try {
     mkdirSync(dirname(to), { recursive: true });
     // `copyFileSync` would keep the owner, but the library checks that its file is the user's.
-    writeFileSync(tempPath, readFileSync(from), { mode: 0o755 });
+    writeFileSync(tempPath, change(readFileSync(from)), { mode: 0o755 });
     renameSync(tempPath, to);
     return true;
   } catch {

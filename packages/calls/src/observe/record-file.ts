@@ -25,7 +25,6 @@ type RecordKind =
   | "X" // executed
   | "C" // loaded as code
   | "B" // started as the image of a container
-  | "E" // Docker or Podman, with a line of `otherPath` for each argument
   | "T" // tested and found
   | "L" // listed
   | "S" // asked for its size
@@ -44,6 +43,7 @@ type RecordKind =
   | "V" // an environment variable that was read
   | "I" // used as installed software
   | "O" // a part of another run that was read
+  | "E" // Docker or Podman, with a line of `otherPath` for each argument
   | "H" // a mark in an overwrite log
   | "G"; // a gap: something that is not fully observed
 
@@ -59,10 +59,11 @@ export interface FileRecord {
 
 export const gapRecord = (reason: string, program = ""): string => `G ${reason}\0${program}\0\0`;
 
-/** Skips what is not a whole record, as after a write to a full disk. */
+/** Skips what is not a whole record, as after a write to a full disk, and the gaps of containers that were entered. */
 export function* parseRecords(text: string): Generator<FileRecord> {
   const recordPattern =
     /(?:([RUXCBTLSYZH])((?: \d+){7})|([WADMFNPQKJVIOE])|G ([a-z]+))\0([^\0]*)\0([^\0]*)\0/g;
+  let observedIds: Set<string> | undefined;
   for (const [
     ,
     readKind,
@@ -72,6 +73,11 @@ export function* parseRecords(text: string): Generator<FileRecord> {
     path = "",
     otherPath = "",
   ] of text.matchAll(recordPattern)) {
+    if (reason === "entered") continue;
+    if (reason === "container") {
+      observedIds ??= new Set(text.match(/(?<=G entered\0\0)[^\0]+/g));
+      if (observedIds.has(otherPath)) continue;
+    }
     const kind = (readKind ?? otherKind ?? "G") as FileRecord["kind"];
     yield {
       kind,
@@ -171,13 +177,16 @@ export class RecordFile {
     this.#descriptor = undefined;
     this.linkLogs(undefined);
     orElse(() => unlinkSync(this.path), undefined);
+    if (tryLstat(`${this.path}.containers`)) cleanUpSync(`${this.path}.containers`);
     return text;
   }
 }
 
 export function removeAbandonedRecords(folder: string): void {
   for (const name of namesInSync(folder)) {
-    const pid = /^(\d+)-.*\.(?:records|records\.logs|call-\d+|python-\d+)$/.exec(name)?.[1];
+    const pid = /^(\d+)-.*\.(?:records(?:\.logs|\.containers)?|call-\d+|python-\d+)$/.exec(
+      name,
+    )?.[1];
     if (pid === undefined || tryLstat(`/proc/${pid}`) !== undefined) continue;
     // The age protects the files of a worker in a container, whose process ids we cannot see.
     const ageMs = Date.now() - (tryLstat(join(folder, name))?.mtimeMs ?? 0);

@@ -12,6 +12,23 @@ import {
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
+/** Stands for the names of all set variables that decide about a container, so that a new one is a change. */
+export const containerVariables = "APPTAINER*";
+
+/** The options of Apptainer that change what a program sees, unlike those for caches, logins and messages. */
+const containerOption = new RegExp(
+  "^(?:APPTAINER|SINGULARITY)_(?:BIND(?:PATH)?|MOUNT|NO_MOUNT|(?:NO_)?HOME|OVERLAY(?:IMAGE)?|FUSESPEC|" +
+    "APP(?:NAME)?|(?:TARGET_)?[CP]WD|CLEANENV|ENV_FILE|NOENV|NO_EVAL|COMPAT|CONTAIN(?:ALL|LIBS)?|CONFIG_FILE)$",
+);
+
+/** Whether Apptainer gives this variable to its containers, or takes an option from it that matters. */
+export function isContainerVariable(name: string): boolean {
+  const given = /^(?:APPTAINER|SINGULARITY)ENV_(.+)/.exec(name)?.[1];
+  if (given === undefined) return containerOption.test(name);
+  // A search path in an image leads to no software that we see.
+  return /PATH$|^LD_PRELOAD$/.test(given) || !isForeignVariable(given);
+}
+
 /** Whether a change of this variable can outdate a result. */
 export const isUsersVariable = (name: string, env: Environment = process.env): boolean =>
   name === gridEngineJob ? env.SGE_TASK_ID === undefined : !isForeignVariable(name);
@@ -21,6 +38,12 @@ export const isUsersVariable = (name: string, env: Environment = process.env): b
  * Others can read the hash, so that of a possible credential has the user's key, and names it before a mark.
  */
 export function variableState(name: string, env: Environment = process.env): string {
+  if (name === containerVariables) {
+    const names = Object.keys(env).filter(
+      (one) => isContainerVariable(one) && env[one] !== undefined,
+    );
+    return names.length === 0 ? "" : hash("sha256", names.sort().join()).slice(0, 16);
+  }
   // Any word of a script may be passed, including `constructor`.
   const value = Object.hasOwn(env, name) ? env[name] : undefined;
   if (value === undefined) return "";

@@ -126,9 +126,9 @@ export class ProcessCalls {
   collectFiles(isImport: boolean): ObservedFiles {
     const { files } = this.#python;
     const { records: text = "", modules = [], wroteNothing = false, project } = files ?? {};
-    const start = this.#observation.describe();
-    // A wrapper may have started the interpreter without the library.
+    // A wrapper may have started the interpreter without the library. Its own records are then still in the file.
     const gap = files?.hasLibrary === false ? "Python was started without the library" : undefined;
+    const start = gap === undefined ? this.#observation.describe() : this.#observation.peek();
     const records = isImport
       ? { ...start, text: start.text + text, unavailable: start.unavailable ?? gap, project }
       : { text, env: start.env, startMs: files?.times?.startMs ?? Date.now() };

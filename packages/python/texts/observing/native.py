@@ -24,11 +24,15 @@ class Library:
         self.is_loaded = False
         #: How many bytes were written for the records that were last taken, and to erase them.
         self.written_bytes = 0
+        self._translate: Callable[[bytes], object] | None = None
         # The variable is gone if a wrapper has started this interpreter without the library.
-        if path is not None and os.environ.get(VARIABLE) == path:
-            with contextlib.suppress(OSError):
-                self._descriptor = os.open(path, os.O_RDWR)
-                self._appending = os.open(path, os.O_WRONLY | os.O_APPEND)
+        here = os.environ.get(VARIABLE, "")
+        if path is not None and os.path.basename(here) == os.path.basename(path):
+            with contextlib.suppress(OSError, ImportError, AttributeError):
+                # In a container the file has another path, and so may any other.
+                self._translate = _translating_appender() if here != path else None
+                self._descriptor = os.open(here, os.O_RDWR)
+                self._appending = os.open(here, os.O_WRONLY | os.O_APPEND)
                 self._inode = os.fstat(self._descriptor).st_ino
                 self._file = records.AppendedFile(self._descriptor, erases=True)
                 self._record_libraries = _libraries_recorder()
@@ -37,8 +41,18 @@ class Library:
     def append(self, record: records.Record) -> None:
         """Adds a record of Python's own hooks, unless the function has closed the descriptor."""
         with contextlib.suppress(OSError):
-            if self.is_loaded and os.fstat(self._appending).st_ino == self._inode:
+            if self._translate is not None:
+                self._translate(records.joined([record]).encode())
+            elif self.is_loaded and os.fstat(self._appending).st_ino == self._inode:
                 os.write(self._appending, records.joined([record]).encode())
+
+    def adopt(self, own: list[records.Record]) -> list[records.Record]:
+        """Takes over the records of Python's hooks if they need translating. Returns the others."""
+        if self._translate is None or not self.is_loaded:
+            return own
+        for record in own:
+            self.append(record)
+        return []
 
     def peek(self) -> list[records.Record]:
         return self._file.peek() if self.is_loaded else []
@@ -74,6 +88,15 @@ def _libraries_recorder() -> Callable[[], object]:
         return lambda: None
     record.restype = None
     return record
+
+
+def _translating_appender() -> Callable[[bytes], object]:
+    """Returns the function that appends a record with the host's paths."""
+    import ctypes
+
+    append = ctypes.CDLL(None).acme_append_record
+    append.restype = None
+    return lambda record: append(record, len(record))
 
 
 def unrecorded_opener() -> Callable[[bytes, int], int]:

@@ -72,16 +72,16 @@ class Reports:
         report: dict[str, Any] = {}
         if events and (modules := self._new_modules(events)):
             report["modules"] = modules
+        # Only events whose head is a capital letter are records for the worker.
+        own = events and self._library.adopt([one for one in events if one[0][0].isupper()])
         # The library's records are taken last, or the next call would get those of the steps above.
         if text := self._library.take():
             self._observer.caches.note_unplaced(lambda: self._unplaced_reads(text, events))
         if (text or events) and (uses := self._new_uses(text, events)):
             report["uses"] = uses
-        # Only events whose head is a capital letter are records for the worker.
-        own = events and records.joined(one for one in events if one[0][0].isupper())
         if text or own or self._is_first:
             times = {"startMs": _ms(self._start_ns), "endMs": _ms(time.time_ns())}
-            report.update(records=text + (own or ""), times=times)
+            report.update(records=text + records.joined(own), times=times)
         if self._is_first:
             self._is_first = False
             report.update(project=self._observer.places.project, hasLibrary=self._library.is_loaded)

@@ -9,9 +9,11 @@ import {
   openSync,
   readFileSync,
   readSync,
+  realpathSync,
   writeSync,
 } from "node:fs";
 import { hostname } from "node:os";
+import { basename, dirname, join } from "node:path";
 import { statOf } from "@acme/runs/write";
 import { isOnLocalDisk, systemErrorCode } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
@@ -75,7 +77,11 @@ export class OverwriteLogs {
 
   /** @param plannedMs - by the submitter's clock. The folder's age is by the file server's */
   constructor(folder: string, plannedMs: number) {
-    this.folder = folder;
+    // In a container, the library finds the folder by its path without links.
+    this.folder = orElse(
+      () => join(realpathSync.native(dirname(folder)), basename(folder)),
+      folder,
+    );
     this.makeFolder();
     const stats = statOf(folder);
     this.#isLocal = stats !== undefined && isOnLocalDisk(folder, stats.dev);

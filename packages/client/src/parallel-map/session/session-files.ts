@@ -5,6 +5,7 @@
 
 import { join } from "node:path";
 import {
+  containerVariables,
   hashFile,
   machineId,
   readDeclared,
@@ -198,7 +199,7 @@ export class SessionFiles {
     if (watched === undefined || runsOnDask(this.#map)) return undefined;
     const { lookedMs, machine, searchPath, shared, staleOutputs = [] } = watched;
     const { program } = this;
-    const states = Object.keys(program.variables).map(
+    const states = [...Object.keys(program.variables), containerVariables].map(
       (name) => [name, variableState(name, program.variables)] as const,
     );
     const resultPrefixes = [`${paths.name}_`, `.${paths.name}`].map((name) =>
