@@ -163,9 +163,9 @@ describe("the observer does not affect a script that", () => {
     ["changes its root", "chroot root /bin/cat input", "chroot starts programs elsewhere"],
   ])("%s", (_, line, gap) => expectSameInScript(line, gap));
 
-  it("starts Apptainer, for an ordinary user", async () => {
+  it("starts Apptainer on a bare root folder, for an ordinary user", async () => {
     const line = "PATH=$PWD/conda/bin:$PATH apptainer -s exec --contain --pwd / root cat input";
-    await expectSameInScript(line, "apptainer starts programs elsewhere", asOrdinaryUser());
+    await expectSameInScript(line, "apptainer has a command, option, image", asOrdinaryUser());
   });
 });
 

@@ -32,8 +32,9 @@ __acme_program() {
   echo /.singularity.d/runscript
 }
 
-# Prints the library's answer. $1 is the value for LD_PRELOAD, and $2 the record file.
+# Prints the library's answer, in a subshell. $1 is the value for LD_PRELOAD, and $2 the record file.
 __acme_probe() {
+  set +eu
   folders=${SING_USER_DEFINED_PREPEND_PATH:+$SING_USER_DEFINED_PREPEND_PATH:}${PATH:-}
   folders=$folders${SING_USER_DEFINED_APPEND_PATH:+:$SING_USER_DEFINED_APPEND_PATH}
   program=$(__acme_program "$3" "$4")

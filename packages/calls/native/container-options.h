@@ -198,6 +198,18 @@ static int is_word(const char *word, const char *expected) {
   return word && strcmp(word, expected) == 0;
 }
 
+// A registry's image has no path. Apptainer converts it, as it does an archive, in its cache.
+static void record_image(const char *image) {
+  static const char *const local_schemes[] = {"docker-archive:", "oci-archive:", "oci:"};
+  for (size_t at = 0; at < COUNT(local_schemes); at++) {
+    if (!STARTS_WITH(image, local_schemes[at])) continue;
+    const char *path = image + strlen(local_schemes[at]);
+    path += STARTS_WITH(path, "//") ? 2 : 0;
+    image = strndup(path, strcspn(path, ":")) ?: image;
+  }
+  if (!strstr(image, "://")) record_runtime_input('B', image);
+}
+
 // Records what the runtime is about to read, except for its configuration.
 static Launch read_launch(char *const *argv) {
   Launch launch = {0};
@@ -209,7 +221,7 @@ static Launch read_launch(char *const *argv) {
   launch.is_refused |= !is_observed;
   launch.image = *take_options(&launch, action_options, words + 1 + is_instance);
   if (launch.image == NULL) return launch;
-  if (!strstr(launch.image, "://")) record_runtime_input('B', launch.image);
+  record_image(launch.image);
   // Workers decide which of them count.
   for (char **entry = environ; *entry; entry++)
     for (size_t at = 0; at < COUNT(runtime_prefixes); at++)

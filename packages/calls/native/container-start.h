@@ -133,7 +133,7 @@ static char *observe_launch(Launch *launch, const char *program) {
   if (*launch->action == NULL || is_word(*launch->action, "version")) return NULL;
   if (launch->image) take_config(launch, program);
   if (!launch->image || launch->is_refused || !has_environment_scripts(launch->image)) {
-    record_gap("launcher", program_invocation_short_name);
+    record_gap("runtime", program_invocation_short_name);
     return NULL;
   }
   char id[40];

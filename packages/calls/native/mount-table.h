@@ -13,7 +13,6 @@ typedef struct {
 typedef struct {
   MountLine lines[MOST_MOUNTS];
   int count;
-  char text[MOUNTS_BYTES];
 } MountLines;
 
 // Names one of a container's files, which are in a folder beside the record file.
@@ -146,18 +145,12 @@ static int find_image_folder(const MountLines *inner, const MountLines *host,
   return folder[0] != 0;
 }
 
-// Stores the table of this container. The host's file has its working directory and its mounts.
-static int make_mount_table(const char *id) {
-  char path[CONTAINER_PATH_BYTES], image[PATH_MAX], source[PATH_MAX];
+// Fills a table of MOUNTS_BYTES zeros from the texts of both sides. Returns its length, or 0.
+static size_t fill_mount_table(char *table, char *inner_text, char *host_text, const char *cwd) {
+  char image[PATH_MAX], source[PATH_MAX], *end = table;
   MountLines *host = reserve(sizeof *host), *inner = reserve(sizeof *inner);
-  char *table = reserve(MOUNTS_BYTES), *end = table;
-  if (!host || !inner || !table) return 0;
-  if (read_text(container_file(path, id, ".host"), host->text, MOUNTS_BYTES) < 0) return 0;
-  syscall(SYS_unlinkat, AT_FDCWD, path, 0);
-  if (read_text("/proc/self/mountinfo", inner->text, MOUNTS_BYTES) < 0) return 0;
-  if (!parse_mounts(host->text + strlen(host->text) + 1, host)) return 0;
-  if (!parse_mounts(inner->text, inner)) return 0;
-  const MountLine *working = line_of(host, host->text);
+  if (!host || !inner || !parse_mounts(host_text, host) || !parse_mounts(inner_text, inner)) return 0;
+  const MountLine *working = line_of(host, cwd);
   int has_image = find_image_folder(inner, host, working, image);
   for (const MountLine *line = inner->lines; line < inner->lines + inner->count; line++) {
     if (line->point[0] == 0 || line_of(inner, line->point) != line) continue;
@@ -167,7 +160,19 @@ static int make_mount_table(const char *id) {
     else *end = !has_source ? UNKNOWN_SOURCE : STARTS_WITH(line->options, "rw") ? WRITABLE : READ_ONLY;
     end = stpcpy(stpcpy(end + 1, line->point) + 1, has_source ? source : "") + 1;
   }
-  return write_new_file(container_file(path, id, ".mounts"), table, end + 1 - table);
+  return end + 1 - table;
+}
+
+// Stores the table of this container. The host's file has its working directory, and then its mounts.
+static int make_mount_table(const char *id) {
+  char path[CONTAINER_PATH_BYTES];
+  char *host = reserve(MOUNTS_BYTES), *inner = reserve(MOUNTS_BYTES), *table = reserve(MOUNTS_BYTES);
+  if (!host || !inner || !table) return 0;
+  if (read_text(container_file(path, id, ".host"), host, MOUNTS_BYTES) < 0) return 0;
+  if (read_text("/proc/self/mountinfo", inner, MOUNTS_BYTES) < 0) return 0;
+  syscall(SYS_unlinkat, AT_FDCWD, path, 0);
+  size_t length = fill_mount_table(table, inner, host + strlen(host) + 1, host);
+  return length > 0 && write_new_file(container_file(path, id, ".mounts"), table, length);
 }
 
 static const char *map_mount_table(const char *id) {

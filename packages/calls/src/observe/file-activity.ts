@@ -80,6 +80,7 @@ const gapReasons: Readonly<Record<string, string>> = {
   deepbind: "is loaded with RTLD_DEEPBIND",
   environment: "was started with another environment",
   library: "was started where the library is missing",
+  runtime: "has a command, option, image or configuration that rules out the library",
   container: "is a container in which the library has not loaded",
   mount: "is mounted from an unknown place",
   sandbox: "runs in a sandbox",
