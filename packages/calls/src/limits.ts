@@ -215,6 +215,8 @@ export const startLimits = Object.freeze({
   /** How long the job's time limit is taken as known, and how often a map looks for new starts. */
   jobTimeMs: 600_000,
   pollMs: 5_000,
+  /** The step that waits for a preemption is started again this long after it has ended or failed. */
+  idleStepPauseMs: 300_000,
 });
 
 /** Limits for recording the files of a call while it still runs. */

@@ -74,12 +74,15 @@ export interface ProgramContext extends TaskContext {
   stopsWith?(programEnded: Promise<unknown>): void;
 }
 
-/** @internal The warning that a call gets before its job's time limit. */
+/** @internal The warning that a call gets before its job's time limit or preemption. */
 export interface CallWarning {
   /** Notes that the call is warned. Nothing that it returns or throws afterwards is its outcome. */
   give(): void;
-  /** Set if a batch script has a `--signal` of its own, which is then the only warning. */
-  scriptSignal: "to-script" | { readonly stepLeadMs: number } | undefined;
+  /**
+   * Set if a batch script has a `--signal` of its own, which is then the only warning. For `--signal=B:…` it is the
+   * function that sends it. The script's call times that signal itself, except for a preemption.
+   */
+  scriptSignal: (() => void) | { readonly stepLeadMs: number } | undefined;
 }
 
 /** @internal The current start of a call that continues from its checkpoints. */

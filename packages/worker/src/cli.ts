@@ -2,6 +2,7 @@
 // exit code, and starts the workers.
 
 import { createRequire } from "node:module";
+import { connect } from "node:net";
 import { availableParallelism, hostname } from "node:os";
 import { addressTowards, parseAddress, plaintextWarning, readSecurity } from "@acme/comm";
 import { refuseUnlessEncrypted } from "@acme/credentials";
@@ -14,7 +15,7 @@ import {
   machineMemoryBytes,
   Timer,
 } from "@acme/runtime";
-import { timeLimitSignal } from "@acme/runtime/values";
+import { preemptionSocket, timeLimitSignal } from "@acme/runtime/values";
 import { CommanderError } from "commander";
 import { createCommand, type Flags } from "./cli-flags.js";
 import { buildWorkerOptions, deathTimeoutMs, lifetimeMs } from "./cli-options.js";
@@ -114,6 +115,7 @@ async function run(
   if (ms !== null) new Timer(() => shutdown.abort("the lifetime is over"), ms).unref();
   const timeLimitController = new AbortController();
   process.on(timeLimitSignal, () => timeLimitController.abort());
+  process.on(timeLimitSignal, suspectPreemption);
   const [firstWorker] = workers;
   if (!flags.nanny && firstWorker !== undefined) {
     const { gpus } = firstWorker.worker;
@@ -164,4 +166,15 @@ async function runWithoutNanny(
   const { exitCode, message } = await worker.ended;
   process.stderr.write(`Worker ${options.name} ended: ${message}\n`);
   return exitCode;
+}
+
+/** With `preempt_send_user_signal`, SLURM announces a preemption by the time limit's signal, and by no other. */
+function suspectPreemption(): void {
+  const jobId = process.env.SLURM_JOB_ID;
+  if (jobId === undefined) return;
+  // Nobody listens unless a call has checkpoints.
+  connect(preemptionSocket(jobId))
+    .on("error", () => {})
+    .unref()
+    .end("?");
 }

@@ -45,9 +45,9 @@ export class ScriptCall {
     this.#script = script;
     this.#taskId = context.taskId;
     this.#continued = context.start;
-    const { warning, stepWarningLeadMs: stepLeadMs } = script;
-    if (context.start && this.#job && (warning || stepLeadMs !== undefined))
-      context.start.warning.scriptSignal = stepLeadMs === undefined ? "to-script" : { stepLeadMs };
+    const { stepWarningLeadMs: stepLeadMs } = script;
+    if (context.start && this.#job && stepLeadMs !== undefined)
+      context.start.warning.scriptSignal = { stepLeadMs };
     if (this.#job !== undefined) {
       const isRetiring = this.#retireIfExhausted();
       if (isRetiring && isJobUsed) runningTask()?.reschedule?.();
@@ -171,6 +171,7 @@ export class ScriptCall {
   #scheduleWarning(send: (signal: string | number) => void): void {
     const { warning } = this.#script;
     if (!warning || !this.#job) return;
+    if (this.#continued) this.#continued.warning.scriptSignal = () => send(warning.signal);
     const leftMs = this.#job.startMs + this.#job.jobLimitMs - Date.now();
     waitForWarning(warning.leadMs, leftMs, this.#exited.signal).then(
       () => {

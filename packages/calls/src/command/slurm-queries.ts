@@ -43,6 +43,15 @@ export async function queryJobState(id: string): Promise<string | undefined> {
   return rows.find((row) => row.startsWith(`${id} `))?.split(" ")[1];
 }
 
+/** Whether this job runs in the grace time of a preemption. Undefined if SLURM does not answer. */
+export async function queryPreemption(): Promise<boolean | undefined> {
+  const id = `${process.env.SLURM_JOB_ID}`;
+  const jobs = await query("scontrol", "--all", "show", "job", id);
+  // For the element that has an array's id, all elements are listed.
+  const own = jobs.split(/^JobId=/m).find((one) => one.startsWith(`${id} `));
+  return own === undefined ? undefined : /\bJobState=RUNNING\b.*\bPreemptTime=(?!None)/s.test(own);
+}
+
 function parseDuration(text: string): number | undefined {
   if (text === "UNLIMITED") return Number.POSITIVE_INFINITY;
   const [, days = 0, hours = 0, minutes, seconds] =

@@ -1,6 +1,6 @@
-// A call with `checkpoints` should save its state before its job reaches the time limit. `StartWarning` sends it
-// SIGUSR1 shortly before that, if it handles the signal. Each start of the call has one instance, and polls
-// `giveIfDue`.
+// A call with `checkpoints` should save its state before its job ends. `StartWarning` sends it SIGUSR1 shortly
+// before the time limit, or when the job is preempted, if it handles the signal. Each start of the call has one
+// instance, and polls `giveIfDue`.
 import { isMainThread } from "node:worker_threads";
 import { runningTask } from "@acme/runtime/task";
 import { orElse } from "@acme/runtime/values";
@@ -8,6 +8,7 @@ import { startLimits } from "../limits.js";
 import type { CallWarning } from "../task-context.js";
 import { type JobTime, warningAtMs } from "./core/start-rules.js";
 import { jobTime } from "./job-clock.js";
+import { isPreempted } from "./preemption.js";
 import { handlersBelow } from "./signal-handlers.js";
 
 /** An executor that is a process listens to the signal itself. */
@@ -37,6 +38,7 @@ export class StartWarning implements CallWarning {
 
   /** Call this repeatedly, since a call may set its handler late. Returns the job's time. */
   async giveIfDue(): Promise<JobTime | undefined> {
+    if (isPreempted() && !this.isGiven) this.#send();
     let job = await jobTime();
     if (this.#isDue(job) && !this.#isConfirmed) job = await jobTime(startLimits.beatMs);
     this.#isConfirmed = this.#isDue(job);
@@ -46,15 +48,16 @@ export class StartWarning implements CallWarning {
 
   #isDue(job: JobTime | undefined): boolean {
     const signal = this.scriptSignal;
-    if (job === undefined || this.isGiven || signal === "to-script") return false;
+    if (job === undefined || this.isGiven || typeof signal === "function") return false;
     const leadMs = signal && signal.stepLeadMs + startLimits.earlySignalMs;
     return Date.now() >= warningAtMs(this.#startMs, job, leadMs);
   }
 
   #send(): void {
-    // SLURM signals the steps itself, and nobody can tell whether it has.
     if (this.scriptSignal !== undefined) {
       this.give();
+      // SLURM signals the steps itself, and nobody can tell whether it has.
+      if (typeof this.scriptSignal === "function") this.scriptSignal();
       return;
     }
     const pids = [...this.pids].flatMap(handlersBelow);

@@ -24,7 +24,7 @@ export {
   scriptThreadsVariable,
 } from "./script-job.js";
 export { seed31Of, seedOf } from "./seeds.js";
-export { timeLimitSignal } from "./signals.js";
+export { preemptionSocket, timeLimitSignal } from "./signals.js";
 export {
   asFloat,
   formatFloat,
