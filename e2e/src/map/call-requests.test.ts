@@ -46,6 +46,17 @@ it("runs as many programs at once as fit, each with GPUs of its own", async () =
   expect(most).toBeGreaterThan(1);
 });
 
+it("gives each call one of AMD's GPUs, also through HIP", async () => {
+  const script = `touch began-$1; until [ -e began-0 -a -e began-1 ]; do sleep 0.05; done
+    echo "$ROCR_VISIBLE_DEVICES \${HIP_VISIBLE_DEVICES-$CUDA_VISIBLE_DEVICES}" >> log`;
+  const { cwd } = project({ "call.sh": script }).acme;
+  const acme = new AcmeCommand(cwd, { ROCR_VISIBLE_DEVICES: "2,3", ACME_HOME: join(root, "home") });
+  const words = ["-c", "sh call.sh {0}", "-i", "0:2", "--output", "none", "--local", "-w", "2"];
+  const { exitCode, stderr } = await acme.run("map", ...words, "--gpus-per-call", "1");
+  expect(exitCode, stderr).toBe(0);
+  expect(acme.lines("log").sort()).toEqual(["2 0", "3 0"]);
+});
+
 it("runs four calls on a GPU if each needs a quarter", async () => {
   const { acme } = project({ "call.sh": loggingCall(4) });
   const words = ["-c", "sh call.sh {0} 0.25", "-i", "0:6", "--output", "none", "--local"];
