@@ -101,6 +101,7 @@ const soak = [
   "e2e/src/functions/newest-node.test.ts",
   "e2e/src/client/{forgotten-futures,new-scheduler,no-idle-slots}.test.ts",
   "e2e/src/map/{chaos,large-report,many-calls,memory,million-rows,packed-many}.test.ts",
+  "e2e/src/map/packed-updates.test.ts",
   "e2e/src/map/report-{page,search}.test.ts",
   "e2e/src/fuzz/fuzz.test.ts",
   "e2e/src/cli/connect.test.ts",

@@ -72,7 +72,7 @@ export {
 } from "./publish-file.js";
 export { arrayOfBytes, copyDataset, readDataset } from "./read-dataset.js";
 export { SmallFiles } from "./small-files.js";
-export { isTemporaryName } from "./temporary-files.js";
+export { isTemporaryName, temporaryStem } from "./temporary-files.js";
 export {
   type Attributes,
   type DatasetNode,

@@ -295,6 +295,7 @@ export { currentRunParts, findRunToRead, RunParts } from "./table/run-parts.js";
 export type { RowSelection } from "./table/select-rows.js";
 export { acceptPlan } from "./upkeep/accept-plan.js";
 export { closeRecords } from "./upkeep/close-records.js";
+export { compactPacks } from "./upkeep/compact-packs.js";
 export { dropCopied } from "./upkeep/drop-copied.js";
 export { dropObjects } from "./upkeep/drop-objects.js";
 export { releaseUnopened, removeRecords, removeTemporaries } from "./upkeep/left-overs.js";

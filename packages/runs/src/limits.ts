@@ -105,6 +105,13 @@ export const packLimits = Object.freeze({
   recordsPerTurn: 5_000,
   /** Maximum size of a record's header and notes. A larger length is treated as corruption. */
   headBytes: 64 * MiB,
+  /** How often a folder is scanned at most, if its packs vanish during the scan. */
+  scans: 5,
+  /** After an update, a pack is rewritten if more than this share of it is no longer needed. */
+  wasteShare: 0.25,
+  /** Other packs are merged, the smallest first, up to `mergedBytes`. A record counts as `recordBytes` more. */
+  mergedBytes: 64 * MiB,
+  recordBytes: 4096,
   /** Failed calls of a packed run that get a file with their error. */
   errorFiles: 100,
   /** A map that may create more files than this says so, and recommends packs. */

@@ -6,16 +6,30 @@ import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { crc32 } from "node:zlib";
 import { readInto } from "@acme/hdf5";
-import { isGone, statOpened } from "@acme/runtime/files";
+import { existsNow, isGone, namesIn, statOpened } from "@acme/runtime/files";
+import { addTo } from "@acme/runtime/values";
 import { packLimits, storageLimits } from "../limits.js";
 import {
   decodeHead,
   headerBytes,
   headLength,
+  isPackOf,
   type PackRecord,
   recordMagic,
 } from "./pack-format.js";
-import type { PackFolder } from "./pack-writer.js";
+import type { NewRecord, PackFolder } from "./pack-writer.js";
+
+/** A pack as it was when it was scanned. */
+export interface PackStats {
+  readonly size: number;
+  readonly mtimeMs: number;
+}
+
+/** The packs of a folder by name, and their records by call number. */
+export interface ScannedPacks {
+  readonly packs: ReadonlyMap<string, PackStats>;
+  readonly byCall: ReadonlyMap<number, PackRecord[]>;
+}
 
 /** An open pack with a one-block read cache. */
 class PackBytes {
@@ -56,13 +70,13 @@ class PackBytes {
 /**
  * Calls `onRecord` for each complete record, in the order of writing.
  *
- * @returns the pack's modification time, or undefined if it no longer exists
+ * @returns undefined if the pack no longer exists
  */
-export async function scanPack(
+async function scanPack(
   { folder, runId }: PackFolder,
   pack: string,
   onRecord: (record: PackRecord) => void,
-): Promise<number | undefined> {
+): Promise<PackStats | undefined> {
   let fd: number;
   try {
     fd = openSync(join(folder, pack), "r");
@@ -83,11 +97,50 @@ export async function scanPack(
       // Reading is synchronous, so yield regularly to let heartbeats go out.
       if (count % packLimits.recordsPerTurn === 0) await nextTurn();
     }
-    return file.mtimeMs;
+    return { size: file.size, mtimeMs: file.mtimeMs };
   } finally {
     closeSync(fd);
   }
 }
+
+/**
+ * Scans all packs of a folder. If one vanishes meanwhile, the run's owner has moved its records to a new pack, so
+ * the folder is listed again.
+ */
+export async function scanPacks(
+  location: PackFolder,
+  isWanted = (_record: PackRecord) => true,
+): Promise<ScannedPacks> {
+  for (let scans = 1; ; scans++) {
+    const packs = new Map<string, PackStats>();
+    const byCall = new Map<number, PackRecord[]>();
+    const add = (record: PackRecord) => isWanted(record) && addTo(byCall, record.id, record);
+    const names = (await namesIn(location.folder)).filter((file) => isPackOf(location.name, file));
+    for (const name of names) {
+      const stats = await scanPack(location, name, add);
+      if (stats !== undefined) packs.set(name, stats);
+    }
+    if (packs.size === names.length || scans === packLimits.scans) return { packs, byCall };
+  }
+}
+
+/** Returns the packs that have only records from before this revision. */
+export function packsBefore({ byCall }: ScannedPacks, revision: number): string[] {
+  const records = [...byCall.values()].flat();
+  const later = new Set(records.flatMap((one) => (one.revision >= revision ? one.pack : [])));
+  return [...new Set(records.map(({ pack }) => pack))].filter((pack) => !later.has(pack));
+}
+
+/** Whether the pack of any of these records has been deleted since it was scanned. */
+export const isAnyGone = (folder: string, records: readonly PackRecord[]): boolean =>
+  [...new Set(records.map(({ pack }) => pack))].some((pack) => !existsNow(join(folder, pack)));
+
+/** Returns a record for another pack. Its data are read while it is written. */
+export const copyOf = (folder: string, record: PackRecord): NewRecord => ({
+  ...record,
+  notes: readNotes(folder, record),
+  data: readRecordData(folder, record),
+});
 
 /** @throws errors of the file system */
 export function readNotes(folder: string, { pack, at, notesBytes }: PackRecord): string {

@@ -2,10 +2,11 @@
 // are never overwritten, and after any failure the writer starts a new pack.
 
 import { randomBytes } from "node:crypto";
-import { closeSync, fdatasync, fstatSync, openSync, writeSync } from "node:fs";
-import { join } from "node:path";
+import { closeSync, fdatasync, fstatSync, openSync, renameSync, writeSync } from "node:fs";
+import { basename, join } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { promisify } from "node:util";
-import { syncFolder, writeError } from "@acme/hdf5";
+import { syncFolder, temporaryStem, writeError } from "@acme/hdf5";
 import { cleanUpSync, makeSubfolder, statNow } from "@acme/runtime/files";
 import { perSlot } from "@acme/runtime/task";
 import { orElse } from "@acme/runtime/values";
@@ -38,6 +39,9 @@ interface OpenPack {
   isNameSynced: boolean;
 }
 
+const newPackFile = ({ name }: PackFolder): string =>
+  packFile(name, randomBytes(8).toString("hex"));
+
 /** A shared buffer that combines small pieces into one write. It must never be in use across an `await`. */
 let sharedWriteBuffer: Buffer | undefined;
 
@@ -50,9 +54,12 @@ export class PackWriter {
   #pack: OpenPack | undefined;
   #fd: number | undefined;
   #closeTimer: NodeJS.Timeout | undefined;
+  readonly #newName: () => string;
 
-  constructor(location: PackFolder) {
+  /** @param newName - returns the file name for a new pack */
+  constructor(location: PackFolder, newName = () => newPackFile(location)) {
     this.#location = location;
+    this.#newName = newName;
   }
 
   /**
@@ -129,8 +136,8 @@ export class PackWriter {
   }
 
   #create(): number {
-    const { folder, name } = this.#location;
-    const file = packFile(name, randomBytes(8).toString("hex"));
+    const { folder } = this.#location;
+    const file = this.#newName();
     this.#pack = { file, size: 0, isNameSynced: false };
     makeSubfolder(folder);
     return openSync(join(folder, file), "wx");
@@ -176,6 +183,45 @@ export class PackWriter {
     this.#pack = undefined;
     const bytes = records.reduce((sum, record) => sum + record.bytes, 0);
     return writeError(path, bytes, error);
+  }
+}
+
+/**
+ * Writes a pack that takes the place of others. It gets its name only once it is whole and on disk, so that no
+ * reader prefers a partial copy of a record to the original. Without records, it writes nothing.
+ *
+ * @throws Hdf5Error; errors of the file system
+ */
+export async function writeWholePack<T>(
+  location: PackFolder,
+  items: readonly T[],
+  recordOf: (item: T) => NewRecord | undefined,
+): Promise<void> {
+  const path = join(location.folder, newPackFile(location));
+  const temporary = `${temporaryStem(path, 0)}.tmp`;
+  let count = 0;
+  const writer = new PackWriter(location, () => {
+    // A writer begins anew after a failed close, and the first records would then be missing.
+    if (count > 0) throw new Error("the file was cut short or deleted");
+    return basename(temporary);
+  });
+  try {
+    for (const item of items) {
+      const record = recordOf(item);
+      if (record === undefined) continue;
+      writer.append([record]);
+      // Writing is synchronous, so yield regularly to let heartbeats go out.
+      const isLarge = record.bytes > storageLimits.smallBytes;
+      if (++count % packLimits.recordsPerTurn === 0 || isLarge) await nextTurn();
+    }
+    if (count === 0) return;
+    await writer.publish([], { syncs: true });
+    renameSync(temporary, path);
+    await syncFolder(location.folder);
+  } catch (error) {
+    writer.close();
+    cleanUpSync(temporary);
+    throw error;
   }
 }
 

@@ -4,10 +4,9 @@
 //
 // Workers write with `appendLog` and `closeLog`. `PackedLogs` reads.
 import { crc32 } from "node:zlib";
-import { addTo } from "@acme/runtime/values";
 import type { StorePlace } from "../files/result-files.js";
 import type { PackRecord } from "./pack-format.js";
-import { readRecordData, scanPack } from "./pack-reader.js";
+import { isAnyGone, readRecordData, type ScannedPacks, scanPacks } from "./pack-reader.js";
 import { type NewRecord, type PackFolder, threadWriter } from "./pack-writer.js";
 
 /** The destination for the logs of one revision's calls. */
@@ -49,7 +48,7 @@ export const restartHeading = "--- started again ---\n";
 /** Precedes what a call prints in a retry. */
 export const attemptHeading = (attempt: number): string => `--- attempt ${attempt} ---\n`;
 
-/** Marks a record that supersedes all earlier ones of its call, in case a crash during `tidy` leaves them behind. */
+/** Marks a record that supersedes all earlier ones of its call, in case they are left behind. */
 const mergedLogNotes = JSON.stringify({ whole: true });
 
 function isAttemptHeading(data: Buffer): boolean {
@@ -61,22 +60,26 @@ function isAttemptHeading(data: Buffer): boolean {
 
 /** An index of log records by call number. `read` scans the packs once, and the text is read on demand. */
 export class PackedLogs {
-  readonly #folder: string;
-  readonly #byCall = new Map<number, PackRecord[]>();
+  readonly location: PackFolder;
+  readonly scanned: ScannedPacks;
 
-  private constructor(folder: string) {
-    this.#folder = folder;
+  private constructor(location: PackFolder, scanned: ScannedPacks) {
+    this.location = location;
+    this.scanned = scanned;
   }
 
-  static async read(location: PackFolder, packs: readonly string[]): Promise<PackedLogs> {
-    const logs = new PackedLogs(location.folder);
-    const addRecord = (record: PackRecord) => addTo(logs.#byCall, record.id, record);
-    for (const pack of packs) await scanPack(location, pack, addRecord);
-    return logs;
+  static async read(location: PackFolder): Promise<PackedLogs> {
+    return new PackedLogs(location, await scanPacks(location));
   }
 
-  #currentRecords(id: number): PackRecord[] {
-    const callRecords = this.#byCall.get(id) ?? [];
+  /** Whether a call's records have left the packs in which they were found. */
+  hasMoved(id: number): boolean {
+    return isAnyGone(this.location.folder, this.recordsOf(id));
+  }
+
+  /** Returns the records that make up a call's log, the oldest first. */
+  recordsOf(id: number): PackRecord[] {
+    const callRecords = this.scanned.byCall.get(id) ?? [];
     callRecords.sort((a, b) => a.revision - b.revision || a.timeMs - b.timeMs);
     // Only merged records have notes.
     const lastMergedIndex = callRecords.findLastIndex(({ notesBytes }) => notesBytes > 0);
@@ -86,7 +89,7 @@ export class PackedLogs {
   #join(records: readonly PackRecord[]): Buffer {
     const pieces = records.flatMap((record, at) => {
       const data = Buffer.concat(
-        Array.from(readRecordData(this.#folder, record), (one) => Buffer.from(one)),
+        Array.from(readRecordData(this.location.folder, record), (one) => Buffer.from(one)),
       );
       if (crc32(data) !== record.crc32) return Buffer.from("[this part of the log is damaged]\n");
       // Detect restarts while reading, since writers cannot see earlier output. Each attempt writes to one
@@ -99,15 +102,14 @@ export class PackedLogs {
 
   /** Returns a call's output from all its attempts. */
   readText(id: number): string {
-    return this.#join(this.#currentRecords(id)).toString();
+    return this.#join(this.recordsOf(id)).toString();
   }
 
-  /** Merges a call's output since a revision into one record. Returns undefined if there is none. */
-  mergeLogs(id: number, sinceRevision: number): NewRecord | undefined {
-    const pieces = this.#currentRecords(id).filter(({ revision }) => revision >= sinceRevision);
+  /** Merges records of one call into one, which supersedes them and all earlier ones. */
+  merge(pieces: readonly PackRecord[]): NewRecord | undefined {
     const last = pieces.at(-1);
     if (last === undefined) return undefined;
-    const record = logRecord(id, last.revision, this.#join(pieces));
+    const record = logRecord(last.id, last.revision, this.#join(pieces));
     return { ...record, timeMs: last.timeMs + 1, notes: mergedLogNotes };
   }
 }

@@ -3,59 +3,58 @@
 
 import { join } from "node:path";
 import { statNow } from "@acme/runtime/files";
-import { addTo } from "@acme/runtime/values";
 import type { WrittenResult } from "../files/result-files.js";
 import { isFileName } from "../files/result-names.js";
 import type { PackRecord, ResultNotes } from "../packs/pack-format.js";
-import { readNotes, scanPack } from "../packs/pack-reader.js";
+import { isAnyGone, readNotes, type ScannedPacks, scanPacks } from "../packs/pack-reader.js";
+import type { PackFolder } from "../packs/pack-writer.js";
 import type { DoneEntry } from "../records/journal.js";
 import type { StoredRun } from "../records/run-file.js";
 
 export class PackListing {
   /** One more than the highest call number that has a record. */
   end = 0;
-  readonly #folder: string;
-  readonly #byCall = new Map<number, PackRecord[]>();
-  readonly #modifiedMs = new Map<string, number>();
+  readonly location: PackFolder;
+  scanned: ScannedPacks = { packs: new Map(), byCall: new Map() };
+  /** Whether the packs have been scanned again, so that results found earlier may be elsewhere now. */
+  hasMoved = false;
+  readonly #isWanted: (record: PackRecord) => boolean;
 
-  private constructor(folder: string) {
-    this.#folder = folder;
+  private constructor({ run, paths }: StoredRun, idLimit: number) {
+    this.location = { folder: paths.payload, name: paths.name, runId: run.runId };
+    this.#isWanted = ({ id, revision }) => id < idLimit && revision <= (run.revision ?? 0);
   }
 
   /** @param idLimit - the exclusive upper bound on call numbers */
-  static async read(
-    { run, paths }: StoredRun,
-    packs: readonly string[],
-    idLimit: number,
-  ): Promise<PackListing> {
-    const listing = new PackListing(paths.payload);
-    const location = { folder: paths.payload, name: paths.name, runId: run.runId };
-    const addRecord = (record: PackRecord) => {
-      if (record.id >= idLimit || record.revision > (run.revision ?? 0)) return;
-      addTo(listing.#byCall, record.id, record);
-      listing.end = Math.max(listing.end, record.id + 1);
-    };
-    for (const pack of packs)
-      listing.#modifiedMs.set(pack, (await scanPack(location, pack, addRecord)) ?? 0);
+  static async read(storedRun: StoredRun, idLimit: number): Promise<PackListing> {
+    const listing = new PackListing(storedRun, idLimit);
+    if (storedRun.run.output === "packed") await listing.#scan();
+    for (const id of listing.scanned.byCall.keys()) listing.end = Math.max(listing.end, id + 1);
     return listing;
+  }
+
+  async #scan(): Promise<void> {
+    this.scanned = await scanPacks(this.location, this.#isWanted);
+  }
+
+  /** Finds these calls' records again if a later update has moved them to other packs. */
+  async follow(ids: readonly number[]): Promise<void> {
+    if (this.scanned.packs.size === 0) return;
+    const records = ids.flatMap((id) => this.recordsOf(id));
+    if (!isAnyGone(this.location.folder, records)) return;
+    await this.#scan();
+    this.hasMoved = true;
   }
 
   /** Returns a call's records, the newest first. */
   recordsOf(id: number): readonly PackRecord[] {
-    const records = this.#byCall.get(id) ?? [];
+    const records = this.scanned.byCall.get(id) ?? [];
     if (records.length < 2) return records;
     return records.sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs);
   }
 
-  /** Returns the packs that have only records from before this revision. */
-  before(revision: number): string[] {
-    const records = [...this.#byCall.values()].flat();
-    const later = new Set(records.flatMap((one) => (one.revision >= revision ? one.pack : [])));
-    return [...new Set(records.map(({ pack }) => pack))].filter((pack) => !later.has(pack));
-  }
-
   modifiedMs({ pack }: PackRecord): number {
-    return this.#modifiedMs.get(pack) ?? 0;
+    return this.scanned.packs.get(pack)?.mtimeMs ?? 0;
   }
 
   /**
@@ -64,11 +63,18 @@ export class PackListing {
    * @throws errors of the file system
    */
   resultIn(record: PackRecord): WrittenResult | undefined {
-    const { apartBytes, ...written } = JSON.parse(readNotes(this.#folder, record)) as ResultNotes;
+    const { apartBytes, ...written } = JSON.parse(
+      readNotes(this.location.folder, record),
+    ) as ResultNotes;
     // The pack is untrusted, and these names are copied into the journal.
     if (![written.file, ...(written.apart ?? [])].every(isFileName)) return undefined;
     const { pack, at } = record;
     return { ...written, packed: { pack, at, ...(apartBytes && { apartBytes }) } };
+  }
+
+  /** Returns the record from which a result was read. */
+  recordAt(id: number, packed: WrittenResult["packed"]): PackRecord | undefined {
+    return this.recordsOf(id).find(({ pack, at }) => pack === packed?.pack && at === packed.at);
   }
 
   /** Returns the result's location if this record matches the journal entry, or else undefined. */

@@ -1,7 +1,8 @@
 // Keeps the last versions of the results that updates have replaced, so that undoing an edit needs no call.
 //
-// Their files are in `.acme/.replaced/<revision>/`, or stay in their packs. The journal describes them. They are
-// only a cache: any process may delete them at any time, and they are verified before they are used.
+// Their files are in `.acme/.replaced/<revision>/`, or stay in packs (see compact-packs.ts).
+// The journal describes them. They are only a cache: any process may delete them at any time, and they are verified
+// before they are used.
 
 import { renameSync, statfsSync } from "node:fs";
 import { join } from "node:path";
@@ -17,6 +18,7 @@ import { orElse } from "@acme/runtime/values";
 import type { ResultInfo } from "../core/plan-types.js";
 import { checksum } from "../files/result-files.js";
 import { replacedLimits } from "../limits.js";
+import type { PackRecord } from "../packs/pack-format.js";
 import { isIntact } from "../packs/pack-reader.js";
 import type { DoneEntry } from "../records/journal.js";
 import { revisionOfOlderLines } from "../records/migrations/schemas.js";
@@ -107,12 +109,12 @@ export class ReplacedResults {
 
   /** @param restored - the revision of the version that the call has back, if any */
   #isPresent(result: ReplacedResult, restored: number | undefined): boolean {
-    if (this.#isPacked)
-      return result.origin[0] !== restored && this.#recordOf(result) !== undefined;
+    if (this.#isPacked) return result.origin[0] !== restored && this.recordOf(result) !== undefined;
     return this.pathsOf(result).every((path) => this.#strays.has(path));
   }
 
-  #recordOf({ entry }: ReplacedResult) {
+  /** The record of a result that is packed. */
+  recordOf({ entry }: ReplacedResult): PackRecord | undefined {
     return this.#packs.recordsOf(entry.i).find((record) => this.#packs.placeOf(entry, record));
   }
 
@@ -149,7 +151,7 @@ export class ReplacedResults {
   }
 
   async #verify(result: ReplacedResult): Promise<boolean> {
-    const record = this.#isPacked ? this.#recordOf(result) : undefined;
+    const record = this.#isPacked ? this.recordOf(result) : undefined;
     const check = record
       ? isIntact(this.#run.paths.payload, record)
       : checksum(this.pathsOf(result).at(-1) ?? "").then((sum) => sum === result.entry.crc32);

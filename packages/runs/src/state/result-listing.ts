@@ -16,7 +16,6 @@ export class ResultListing {
   end = 0;
   /** Files that are being written, or whose process has died. */
   readonly temporaries: string[] = [];
-  readonly packs: string[] = [];
   /** Files that belong to no call. */
   readonly others: string[] = [];
   /** The revisions that have a staging folder inside this folder. */
@@ -52,8 +51,8 @@ export class ResultListing {
     if (digits === undefined) {
       const revision = parseStagedRevision(file, this.#name);
       if (revision !== undefined) this.stagedRevisions.push(revision);
-      else if (isPackOf(this.#name, file)) this.packs.push(file);
-      else (isTemporaryName(file) ? this.temporaries : this.others).push(file);
+      else if (isTemporaryName(file)) this.temporaries.push(file);
+      else if (!isPackOf(this.#name, file)) this.others.push(file);
       return;
     }
     const id = Number(digits);

@@ -139,7 +139,7 @@ export class RunState {
       staging.push([revision, await ResultListing.read(folder, paths.name, idLimit)]);
     }
     const journal = await JournalIndex.read(paths.journal, idLimit, !streams);
-    const packs = await PackListing.read(storedRun, payload.packs, idLimit);
+    const packs = await PackListing.read(storedRun, idLimit);
     const replaced = await ReplacedResults.read(storedRun, journal, packs);
     return new RunState(storedRun, { journal, payload, packs, replaced, staging });
   }
@@ -193,6 +193,7 @@ export class RunState {
   }
 
   async #loadCalls(ids: readonly number[], positions: readonly number[], checks: FileChecks) {
+    await this.packs.follow(ids);
     const entries = this.journal.entriesOf(ids);
     const lookups = ids.map((id, k) => this.#findResultFast(id, entries[k] as CallEntries, checks));
     const unresolved = [...lookups.keys()].filter((k) => lookups[k] === undefined);

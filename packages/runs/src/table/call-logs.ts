@@ -2,21 +2,16 @@
 
 import { constants, open } from "node:fs/promises";
 import { join } from "node:path";
-import { isGone, namesIn } from "@acme/runtime/files";
-import { isPackOf } from "../packs/pack-format.js";
+import { isGone } from "@acme/runtime/files";
 import { PackedLogs } from "../packs/packed-logs.js";
 import type { StoredRun } from "../records/run-file.js";
 
-/** The logs of a packed run, and the packs that they are in. */
-export async function readPackedLogs({ run, paths }: StoredRun) {
-  const location = { folder: paths.logs, name: paths.name, runId: run.runId };
-  const packs = (await namesIn(paths.logs)).filter((file) => isPackOf(paths.name, file));
-  return { place: location, packs, logs: await PackedLogs.read(location, packs) };
-}
+export const readPackedLogs = ({ run, paths }: StoredRun): Promise<PackedLogs> =>
+  PackedLogs.read({ folder: paths.logs, name: paths.name, runId: run.runId });
 
 /**
- * Returns a function that reads a call's log by number, or an empty string. Packs are scanned once, on
- * first use.
+ * Returns a function that reads a call's log by number, or an empty string. Packs are scanned on first
+ * use, and again after an update has rewritten them.
  *
  * @param options - `lastBytes` shortens a longer log to about that much of its end, preceded by `…`
  */
@@ -29,7 +24,8 @@ export function logReader(
   return async (id) => {
     if (storedRun.rules.kind === "packed") {
       packedLogs ??= readPackedLogs(storedRun);
-      const text = (await packedLogs).logs.readText(id);
+      if ((await packedLogs).hasMoved(id)) packedLogs = readPackedLogs(storedRun);
+      const text = (await packedLogs).readText(id);
       return text.length > lastBytes ? `…${text.slice(-lastBytes)}` : text;
     }
     return readFileTail(join(folder, `${name}_${id}.log`), lastBytes).catch((error: unknown) => {

@@ -257,12 +257,20 @@ export class TableRows {
     return this.#resultColumnIndexes.has(keyOf([output]));
   }
 
+  /** An update may have moved the results of these calls to other packs. */
+  async #atPresentPlaces(calls: CallState[]): Promise<CallState[]> {
+    const { packs } = this.#state;
+    await packs.follow(calls.map(({ id }) => id));
+    return packs.hasMoved ? this.#state.callsAt(calls.map(({ at }) => at as number)) : calls;
+  }
+
   async *#batches(): AsyncGenerator<CallState[]> {
     const count = this.#calls?.length ?? this.#state.count;
     for (let from = 0; from < count; from += resultLimits.callsAtOnce) {
       const length = Math.min(resultLimits.callsAtOnce, count - from);
       const positions = Array.from({ length }, (_, k) => from + k);
-      yield this.#calls?.slice(from, from + length) ?? this.#state.callsAt(positions);
+      const known = this.#calls?.slice(from, from + length);
+      yield known ? this.#atPresentPlaces(known) : this.#state.callsAt(positions);
       // Reading is synchronous, so yield to the event loop between batches.
       await nextTurn();
     }

@@ -5,14 +5,13 @@
 // it instead replaces them with one pack of the records that are still needed, and merges the logs likewise.
 
 import { join } from "node:path";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { cleanUpIfEmpty, namesIn } from "@acme/runtime/files";
 import { computedUnder } from "../core/restorable.js";
-import { resultLimits } from "../limits.js";
-import { readNotes, readRecordData } from "../packs/pack-reader.js";
-import { type NewRecord, type PackFolder, PackWriter } from "../packs/pack-writer.js";
+import { copyOf } from "../packs/pack-reader.js";
+import { type NewRecord, writeWholePack } from "../packs/pack-writer.js";
 import type { StoredRun } from "../records/run-file.js";
 import type { Ownership } from "../records/run-owner.js";
+import type { PackListing } from "../state/pack-listing.js";
 import { type CallState, RunState } from "../state/run-state.js";
 import { readPackedLogs } from "../table/call-logs.js";
 
@@ -34,15 +33,22 @@ export async function dropCopied(
   const checks = { checksSinceMs: -1 };
   const removed = withRemoved ? [] : await state.removedCalls(checks);
   const calls = [...(await state.calls(checks)), ...removed];
-  const { place, packs, logs } = await readPackedLogs(storedRun);
-  const resultPacks = { ...place, folder: storedRun.paths.payload };
-  await writePack(resultPacks, calls, (call) => neededRecord(state, call));
-  for (const pack of state.payload.packs) await owner.delete(join(resultPacks.folder, pack));
-  await writePack(place, calls, ({ id, newest }) =>
-    logs.mergeLogs(id, newest ? computedUnder(newest) : 0),
-  );
-  for (const pack of packs) await owner.delete(join(place.folder, pack));
-  return state.payload.packs.length + packs.length;
+  const logs = await readPackedLogs(storedRun);
+  await writeWholePack(state.packs.location, calls, (call) => neededRecord(state, call));
+  const resultCount = await deletePacks(owner, state.packs);
+  await writeWholePack(logs.location, calls, ({ id, newest }) => {
+    const since = newest ? computedUnder(newest) : 0;
+    return logs.merge(logs.recordsOf(id).filter(({ revision }) => revision >= since));
+  });
+  return resultCount + (await deletePacks(owner, logs));
+}
+
+async function deletePacks(
+  owner: Ownership,
+  { location, scanned }: Pick<PackListing, "location" | "scanned">,
+): Promise<number> {
+  for (const pack of scanned.packs.keys()) await owner.delete(join(location.folder, pack));
+  return scanned.packs.size;
 }
 
 /** Deletes the per-call HDF5 files. Files in other formats are kept. */
@@ -67,26 +73,6 @@ async function removeCopied(
 function neededRecord(state: RunState, { id, at, newest }: CallState): NewRecord | undefined {
   const { packed, shapes, apart } = newest?.written ?? {};
   if (packed === undefined || (at !== undefined && shapes && !apart)) return undefined;
-  const { folder } = state.payload;
-  const record = state.packs
-    .recordsOf(id)
-    .find((one) => one.pack === packed.pack && one.at === packed.at);
-  return (
-    record && { ...record, notes: readNotes(folder, record), data: readRecordData(folder, record) }
-  );
-}
-
-/** Writes the pack that replaces the old ones. Until those are deleted, records exist twice. */
-async function writePack(
-  location: PackFolder,
-  calls: readonly CallState[],
-  recordOf: (call: CallState) => NewRecord | undefined,
-): Promise<void> {
-  const writer = new PackWriter(location);
-  for (let from = 0; from < calls.length; from += resultLimits.callsAtOnce) {
-    const chunk = calls.slice(from, from + resultLimits.callsAtOnce);
-    const records = chunk.flatMap((call) => recordOf(call) ?? []);
-    if (records.length > 0) await writer.publish(records, { syncs: true });
-    await nextTurn();
-  }
+  const record = state.packs.recordAt(id, packed);
+  return record && copyOf(state.payload.folder, record);
 }

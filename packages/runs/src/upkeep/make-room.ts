@@ -8,6 +8,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { cleanUp, existsNow, isOutOfSpace, systemErrorCode } from "@acme/runtime/files";
 import { replacedLimits } from "../limits.js";
+import { packsBefore } from "../packs/pack-reader.js";
 import { reopenRun } from "../records/find-run.js";
 import { readRunFile } from "../records/run-description.js";
 import type { StoredRun } from "../records/run-file.js";
@@ -30,9 +31,9 @@ export async function deleteReplaced(
   const state = await RunState.load(await reopenRun(storedRun));
   const calls = [...(await state.calls()), ...(await state.removedCalls())];
   const needed = new Set(calls.map(({ newest }) => newest?.written.packed?.pack));
-  const unneeded = state.packs
-    .before(state.storedRun.run.revision ?? 0)
-    .filter((pack) => !needed.has(pack));
+  const unneeded = packsBefore(state.packs.scanned, state.storedRun.run.revision ?? 0).filter(
+    (pack) => !needed.has(pack),
+  );
   for (const pack of unneeded) await owner.delete(join(paths.payload, pack));
   return unneeded.length > 0;
 }

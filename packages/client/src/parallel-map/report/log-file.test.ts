@@ -1,5 +1,5 @@
 // Where the log of a run is, by the rule of the option, and what its lines look like.
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
@@ -45,4 +45,17 @@ test("appends lines in order, and ignores write errors", async () => {
   nowhere.startWriting();
   nowhere.line("ERROR", "lost");
   await nowhere.written();
+});
+
+test("a packed run continues its last log, unless that would show a private option", () => {
+  const folder = temporaryFolder();
+  const last = join(folder, "ACME_f_20200102-000000.log");
+  for (const file of ["ACME_f_20200101-000000.log", "ACME_f_g_20200103-000000.log"])
+    writeFileSync(join(folder, file), "");
+  writeFileSync(last, "");
+  chmodSync(last, 0o644);
+  const pathWith = (continuesWith?: object) =>
+    logPath({ logfile: undefined, folder, name: "f", continuesWith });
+  expect(pathWith({})).toBe(last);
+  expect([pathWith(), pathWith({ prologue: "export TOKEN=1" })]).not.toContain(last);
 });

@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { formatStamp } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
 import { isPrivateOption, privateFile, statOf } from "@acme/runs";
+import { namesInSync, tryLstat } from "@acme/runtime/files";
 
 export type LogLevel = "DEBUG" | "INFO" | "ANNOUNCE" | "WARNING" | "ERROR";
 
@@ -15,6 +16,8 @@ export interface LogLocation {
   readonly folder: string | undefined;
   /** The function's name in file names. */
   readonly name: string;
+  /** For a packed run, which saves files by continuing its last log: the map's options. */
+  readonly continuesWith?: object | undefined;
 }
 
 /**
@@ -30,11 +33,27 @@ export async function checkLogfile(logfile: LogLocation["logfile"]): Promise<voi
 }
 
 /** Returns the path of the log, or undefined if no log should be written. */
-export function logPath({ logfile, folder, name }: LogLocation): string | undefined {
+export function logPath(location: LogLocation): string | undefined {
+  const { logfile, folder, name } = location;
   if (typeof logfile === "string") return resolve(logfile);
   if (logfile === false || (logfile === undefined && folder === undefined)) return undefined;
-  return join(folder ?? resolve("."), `ACME_${name}_${formatStamp(new Date())}.log`);
+  const file = `ACME_${name}_${formatStamp(new Date())}.log`;
+  return logToContinue(location) ?? join(folder ?? resolve("."), file);
 }
+
+/** Returns the last log, unless it is another user's, or others could read private options in it. */
+function logToContinue({ folder, name, continuesWith }: LogLocation): string | undefined {
+  if (folder === undefined || continuesWith === undefined) return undefined;
+  const isLog = (file: string) => file.replace(/\d{8}-\d{6}\.log$/, "") === `ACME_${name}_`;
+  const last = namesInSync(folder).filter(isLog).sort().at(-1);
+  const path = last && join(folder, last);
+  const stats = path ? tryLstat(path) : undefined;
+  if (!stats?.isFile() || stats.uid !== process.getuid?.()) return undefined;
+  return hasPrivateOption(continuesWith) && (stats.mode & 0o077) !== 0 ? undefined : path;
+}
+
+const hasPrivateOption = (options: object): boolean =>
+  Object.entries(options).some((entry) => isPrivateOption(...entry));
 
 /** Buffers lines until `startWriting` is called. Write errors are ignored. */
 export class LogFile {
@@ -47,8 +66,7 @@ export class LogFile {
   /** @param options - the map's. Messages may quote them, so the log is private if one of them is. */
   constructor(path: string, options: object = {}) {
     this.#path = path;
-    const isPrivate = Object.entries(options).some((entry) => isPrivateOption(...entry));
-    this.#mode = isPrivate ? privateFile.mode : undefined;
+    this.#mode = hasPrivateOption(options) ? privateFile.mode : undefined;
   }
 
   /** Queues a line. Lines are written asynchronously, in order. */

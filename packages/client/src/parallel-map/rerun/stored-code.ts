@@ -14,6 +14,7 @@ import {
   isOtherUsers,
   type Move,
   moveBetween,
+  type Ownership,
   olderCodeHash,
   olderCommandFrames,
   type RunPaths,
@@ -219,6 +220,19 @@ export async function storedCommands(storedRun: StoredRun): Promise<(CommandSpec
   const byFile = new Map(storedRun.run.code.map((one) => [storedHash(one), one]));
   const reads = [...byFile.values()].map((one) => readData(storedRun, one).catch(() => undefined));
   return (await Promise.all(reads)).map((data) => data?.command);
+}
+
+/**
+ * Deletes the stored versions of a function except the last two, since a reader may not have seen the latest plan yet.
+ * Those of a command stay, for `storedCommands`.
+ */
+export async function dropEarlierFunctions(owner: Ownership, storedRun: StoredRun): Promise<void> {
+  const { run, paths } = storedRun;
+  const hashes = [...new Set(run.code.map(storedHash).reverse())].slice(2);
+  const files = hashes.flatMap((hash) => [codePath(paths, hash), codeSummaryPath(paths, hash)]);
+  const present = files.filter((path) => existsSync(path));
+  if (present.length === 0 || (await storedCommand(storedRun)) !== undefined) return;
+  for (const path of present) await owner.delete(path);
 }
 
 export async function decodeData(frames: Frames): Promise<StoredData | undefined> {

@@ -250,7 +250,8 @@ export class MapComputation {
     const { fn, onContainer } = this.definition;
     onContainer?.(this.session?.container.path);
     const { folder, name = fileNameOf(fn) } = this.session?.paths ?? {};
-    const log = logPath({ logfile, folder, name });
+    const continuesWith = this.session?.container.isPacked ? this.definition.options : undefined;
+    const log = logPath({ logfile, folder, name, continuesWith });
     if (log !== undefined) this.printer.log = new LogFile(log, this.definition.options);
     showWarnings(this.ending);
     const codeWarnings = this.session?.codeWarnings ?? checkAmbiguities(this.definition);

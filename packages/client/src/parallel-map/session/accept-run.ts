@@ -23,7 +23,7 @@ import {
 import { makeSubfolder } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 import { storeProgram } from "../options/program-state.js";
-import { encodeSummary } from "../rerun/stored-code.js";
+import { dropEarlierFunctions, encodeSummary } from "../rerun/stored-code.js";
 import { storeRequests } from "../rerun/stored-requests.js";
 import { indexRun } from "../status/run-index.js";
 import type { OwnedRun } from "./open-run.js";
@@ -82,8 +82,10 @@ export async function acceptRun(
       const { restored } = planned.compared.plan;
       await restoreResults(restored, { state, journal, next: nextRun, results });
       state.replaced.prune();
-      if (nextRun.run.output === "packed" && state.replaced.isTooLarge)
-        await deleteReplaced(owner, nextRun);
+      if (nextRun.run.output === "packed") {
+        if (state.replaced.isTooLarge) await deleteReplaced(owner, nextRun);
+        await dropEarlierFunctions(owner, nextRun);
+      }
       await storeRequests(owner, nextRun, planned.requests);
       if (planned.objectFiles !== undefined)
         await dropObjects(owner, nextRun.paths, planned.objectFiles);

@@ -134,7 +134,6 @@ test.for([
 
 test("a superseded record never counts again, and tidying drops it", async () => {
   const { folder, container } = await runHere([{ v: 0 }, { v: 1 }], packed);
-  const [pack] = packsIn(folder) as [string];
   const again = (values: unknown[], redo: number[]) =>
     runHere(values, { ...packed, outputDir: folder, resume: { redo } });
   await again([new Error("no"), { v: 11 }], [0, 1]);
@@ -146,11 +145,102 @@ test("a superseded record never counts again, and tidying drops it", async () =>
   await tidy(copy);
   expect(await valuesIn(copy)).toEqual([{ v: 10 }, { v: 11 }]);
   const records = (path: string) => readFileSync(path, "latin1").split("ACMP").length - 1;
+  // The last update has kept its own pack, one for the other result, and one for the earlier versions.
   expect(packsIn(folder).map(records).sort()).toEqual([1, 1, 2]);
   expect(packsIn(copy).map(records)).toEqual([2]);
-  for (const later of packsIn(folder).filter((one) => one !== pack)) rmSync(later);
+  for (const later of packsIn(folder).filter((one) => records(one) === 1)) rmSync(later);
   rmSync(container);
   expect(await valuesIn(folder)).toEqual(["missing", "missing"]);
+});
+
+const versionOf = (call: number, version: number) => ({ call, version, weights: ramp(10_000) });
+
+/** Computes some of four calls again, with results of this version. */
+const update = (outputDir: string, version: number, redo: number[]) =>
+  runHere(
+    [0, 1, 2, 3].map((call) => versionOf(call, version)),
+    { ...packed, outputDir, ...(version > 0 && { resume: { redo } }) },
+  );
+
+test.for<[string, (version: number) => number[]]>([
+  ["all calls", () => [0, 1, 2, 3]],
+  ["each call in turn", (version) => [version % 4]],
+])("updates of %s keep two earlier versions in three packs", async ([, redoOf]) => {
+  const folder = temporaryFolder();
+  await update(folder, 0, []);
+  const oneVersion = packBytes(folder);
+  const versions = [0, 0, 0, 0];
+  for (let version = 1; version <= 13; version++) {
+    await update(folder, version, redoOf(version));
+    for (const call of redoOf(version)) versions[call] = version;
+    expect(packsIn(folder).length).toBeLessThanOrEqual(3);
+    expect(packBytes(folder)).toBeLessThan(3.1 * oneVersion);
+  }
+  expect(await valuesIn(folder)).toEqual(versions.map((one, call) => versionOf(call, one)));
+  const { replaced } = await RunState.load(await findRun(folder, {}));
+  expect(replaced.size.results).toBe(8);
+  expect(await replaced.verify([...replaced.byCall.values()].flat())).toBe(true);
+});
+
+test("a reader finds its results after updates have moved them", async () => {
+  const folder = temporaryFolder();
+  const numbers = (redo: number[], ...values: number[]) =>
+    runHere(values, { ...packed, outputDir: folder, ...(redo.length > 0 && { resume: { redo } }) });
+  await numbers([], 10, 11, 12);
+  const [first] = packsIn(folder);
+  const [table, values] = [await readResults(folder), await readResults(folder)];
+  await numbers([0], 20, 0, 0);
+  await numbers([0], 30, 0, 0);
+  expect(packsIn(folder)).not.toContain(first);
+  expect((await table.rows()).map((row) => row.result_0)).toEqual([10, 11, 12]);
+  expect([await values.value(0), await values.value(2)]).toEqual([10, 12]);
+});
+
+test("of records that a crash has left twice, the next update keeps the intact ones", async () => {
+  const [folder, before] = [temporaryFolder(), temporaryFolder()];
+  await update(folder, 0, []);
+  cpSync(join(folder, "f_payload"), before, { recursive: true });
+  await update(folder, 1, [0]);
+  await update(folder, 2, [0]);
+  cpSync(before, join(folder, "f_payload"), { recursive: true });
+  const { packs } = await RunState.load(await findRun(folder, {}));
+  for (const [call, copy] of [
+    [1, 0],
+    [2, 1],
+  ] as const) {
+    const { pack, at } = packs.recordsOf(call)[copy]!;
+    const path = join(folder, "f_payload", pack);
+    writeFileSync(path, readFileSync(path).fill(7, at + 400, at + 410));
+  }
+  await update(folder, 3, [0]);
+  expect(packsIn(folder)).toHaveLength(3);
+  expect(await valuesIn(folder)).toEqual([3, 0, 0, 0].map((one, call) => versionOf(call, one)));
+});
+
+test("updates keep the logs of a result and of the one before it, in two packs", async () => {
+  const outputDir = temporaryFolder();
+  const session = await begin(outputDir, 3);
+  await session.close("cancelled", 3);
+  const print = (revision: number, id: number) =>
+    appendLog(
+      getLogPacks({ ...session.job, revision }, session.paths.logs)!,
+      id,
+      Buffer.from(`${revision}\n`),
+    );
+  print(0, 0);
+  print(0, 1);
+  await runHere([0, 1, 2], { ...packed, outputDir });
+  const early = await readResults(outputDir);
+  expect(await early.log(0)).toBe("0\n");
+  for (let revision = 1; revision <= 4; revision++) {
+    await runHere([0, 1, 2], { ...packed, outputDir, resume: { redo: [1] } });
+    print(revision, 1);
+  }
+  expect(readdirSync(session.paths.logs)).toHaveLength(2);
+  expect([await early.log(0), await early.log(1)]).toEqual([
+    "0\n",
+    "3\n--- started again ---\n4\n",
+  ]);
 });
 
 test("results without a line in the journal count, but not those that were discarded", async () => {

@@ -236,6 +236,11 @@ export class RunSession {
     return this.opened.isContainerComplete;
   }
 
+  /** Keeps a pack where it is, because another process has been told to read a result from it. */
+  keepPack(pack: string): void {
+    this.#writers.packsInUse.add(pack);
+  }
+
   /** Aborted if the folder disappears or another process takes the run over. The reason is the error to throw. */
   get lost(): AbortSignal {
     return this.#writers.watch.lost;

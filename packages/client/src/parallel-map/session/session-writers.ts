@@ -3,6 +3,8 @@
 // order, before another process may take the run.
 
 import {
+  type CallState,
+  compactPacks,
   dropCopied,
   FolderWatch,
   type Journal,
@@ -35,6 +37,8 @@ export class SessionWriters {
   readonly runFile: RunFileWriter;
   readonly failures = new FailuresFile();
   readonly arguments: SessionArguments;
+  /** The packs that another process may still be reading when the session ends. */
+  readonly packsInUse = new Set<string>();
   /** Undefined until the plan is stored. */
   accepted: AcceptedPlan | undefined;
   /** Where the calls run. Undefined until they begin. */
@@ -74,6 +78,19 @@ export class SessionWriters {
     await this.watch.end();
   }
 
+  /**
+   * Frees the space of what an update has superseded in packs. This comes before the journal's last line, since a
+   * pack that is newer than the journal is verified whenever the run is opened.
+   */
+  async #compact(): Promise<void> {
+    const { owner, storedRun, calls, kept } = this.#run;
+    const isOutdated = ({ at, newest }: CallState) => newest && at !== undefined && !kept.has(at);
+    if (storedRun.run.output !== "packed" || !calls.some(isOutdated)) return;
+    await this.journal.sync();
+    // The run is whole without it, and the next update tries again.
+    await compactPacks(owner, storedRun, this.packsInUse).catch(() => {});
+  }
+
   /** Records the end, waits for all writers, and releases the run to other processes. */
   async release(outcome: SessionOutcome | "detached", dropsFiles = false): Promise<void> {
     const { owner, storedRun } = this.#run;
@@ -88,6 +105,7 @@ export class SessionWriters {
         await cleanUpIfEmpty(paths.written);
       }
       await this.arguments.save();
+      if ((outcome === "done" || outcome === "failed") && !dropsFiles) await this.#compact();
       journal.add({ state: "ended", t: Date.now(), outcome });
       const synced = Promise.all([journal.sync(), this.errors.written(), this.runFile.written()]);
       const ended = new Date().toISOString();

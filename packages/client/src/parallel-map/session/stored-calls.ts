@@ -13,6 +13,7 @@ import {
   statOf,
   type WrittenResult,
 } from "@acme/runs";
+import { storageLimits } from "@acme/runs/limits";
 import { mayBeCredential } from "@acme/runtime/exemptions";
 import { OtherUsersRunError } from "../errors/map-errors.js";
 import { findOtherAuthor } from "../status/run-author.js";
@@ -72,7 +73,11 @@ export class StoredCalls {
 
   read(position: number): ResultForPython {
     const { done, paths } = this.#session;
-    return this.#values.inFolder(paths.payload, position, done.get(position) as WrittenResult);
+    const written = done.get(position) as WrittenResult;
+    // Python reads a large result itself, perhaps after the session has ended.
+    if (written.packed && written.bytes > storageLimits.smallBytes)
+      this.#session.keepPack(written.packed.pack);
+    return this.#values.inFolder(paths.payload, position, written);
   }
 
   /**
