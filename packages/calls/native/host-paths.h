@@ -191,6 +191,9 @@ void acme_append_record(const char *bytes, unsigned length) {
   append(&record);
 }
 
+// Python asks this about the paths of its modules.
+int acme_is_in_place(const char *path) { return is_in_place(mount_of(path)); }
+
 // Opens a folder of the host wherever the container can write to it. Returns -1 if it cannot.
 static int open_host_folder(const char *folder) {
   Mount mount;

@@ -24,13 +24,13 @@ class Library:
         self.is_loaded = False
         #: How many bytes were written for the records that were last taken, and to erase them.
         self.written_bytes = 0
-        self._translate: Callable[[bytes], object] | None = None
+        self._container: _Container | None = None
         # The variable is gone if a wrapper has started this interpreter without the library.
         here = os.environ.get(VARIABLE, "")
         if path is not None and os.path.basename(here) == os.path.basename(path):
             with contextlib.suppress(OSError, ImportError, AttributeError):
                 # In a container the file has another path, and so may any other.
-                self._translate = _translating_appender() if here != path else None
+                self._container = _Container() if here != path else None
                 self._descriptor = os.open(here, os.O_RDWR)
                 self._appending = os.open(here, os.O_WRONLY | os.O_APPEND)
                 self._inode = os.fstat(self._descriptor).st_ino
@@ -41,18 +41,22 @@ class Library:
     def append(self, record: records.Record) -> None:
         """Adds a record of Python's own hooks, unless the function has closed the descriptor."""
         with contextlib.suppress(OSError):
-            if self._translate is not None:
-                self._translate(records.joined([record]).encode())
+            if self._container is not None:
+                self._container.append(record)
             elif self.is_loaded and os.fstat(self._appending).st_ino == self._inode:
                 os.write(self._appending, records.joined([record]).encode())
 
     def adopt(self, own: list[records.Record]) -> list[records.Record]:
         """Takes over the records of Python's hooks if they need translating. Returns the others."""
-        if self._translate is None or not self.is_loaded:
+        if self._container is None or not self.is_loaded:
             return own
         for record in own:
             self.append(record)
         return []
+
+    def is_on_host(self, path: str) -> bool:
+        """Whether the worker knows a file by this path."""
+        return self._container is None or self._container.is_in_place(path)
 
     def peek(self) -> list[records.Record]:
         return self._file.peek() if self.is_loaded else []
@@ -90,13 +94,22 @@ def _libraries_recorder() -> Callable[[], object]:
     return record
 
 
-def _translating_appender() -> Callable[[bytes], object]:
-    """Returns the function that appends a record with the host's paths."""
-    import ctypes
+class _Container:
+    """The library's functions for the paths of a container; see ``host-paths.h``."""
 
-    append = ctypes.CDLL(None).acme_append_record
-    append.restype = None
-    return lambda record: append(record, len(record))
+    def __init__(self) -> None:
+        import ctypes
+
+        library = ctypes.CDLL(None)
+        self._append, self._is_in_place = library.acme_append_record, library.acme_is_in_place
+
+    def append(self, record: records.Record) -> None:
+        """Appends a record with the host's paths, unless it is about the image."""
+        data = records.joined([record]).encode()
+        self._append(data, len(data))
+
+    def is_in_place(self, path: str) -> bool:
+        return bool(self._is_in_place(os.fsencode(path)))
 
 
 def unrecorded_opener() -> Callable[[bytes, int], int]:

@@ -97,7 +97,8 @@ class Reports:
         for head, path, sha256 in events:
             if head == MODULE and self.modules.get(path, "") != (sha256 or None):
                 self.modules[path] = sha256 or None
-                if not sha256 or os.path.exists(path):
+                # Other modules of a container count as its image, or as files that were read.
+                if not sha256 or (os.path.exists(path) and self._library.is_on_host(path)):
                     modules.append([path, sha256] if sha256 else [path])
         return modules
 
