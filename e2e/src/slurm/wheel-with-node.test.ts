@@ -38,8 +38,7 @@ async function expectPortableObserver(cwd: string, taggedGlibc: number): Promise
   const native = "site-packages/acme_js/node_modules/@acme/calls/native";
   const library = join(cwd, "venv/lib", python, native, `observe-${process.arch}.so`);
   const { stdout } = await execa("objdump", ["-T", library]);
-  const needed = [...stdout.matchAll(/\*UND\*.*GLIBC_2\.(\d+)/g)].map(([, minor]) => Number(minor));
-  expect(Math.max(...needed)).toBeLessThanOrEqual(17);
+  expect(stdout).not.toMatch(/\*UND\*.*GLIBC_/);
   // The library must not be what narrows the tag.
   expect(taggedGlibc).toBeLessThanOrEqual(28);
   const records = join(cwd, "records");

@@ -164,7 +164,11 @@ __attribute__((constructor)) static void restart_runtime(int count, char **argv)
     launch = read_launch(argv);
     option = observe_launch(&launch, program);
   }
+  // Scripts pass their LD_PRELOAD on, with `--env` or in APPTAINERENV_LD_PRELOAD.
+  for (char **entry = environ; *entry; entry++)
+    if (strstr(*entry, "ENV_LD_PRELOAD=")) remove_entries(*entry);
   for (char **word = argv; *word; word++) {
+    if (strstr(*word, PRELOAD)) remove_entries(*word);
     *end++ = *word;
     if (option && word == launch.action) *end++ = option;
   }

@@ -215,12 +215,12 @@ static const char *environment_gap(char *const *env, const char *program) {
   return NULL;
 }
 
-// Removes our entries from a value of LD_PRELOAD, each with one separator.
+// Removes our entries from a text with a value of LD_PRELOAD, each with one separator.
 static void remove_entries(char *value) {
   for (char *start; (start = our_entry(value));) {
     char *rest = start + strlen(library_path);
-    if (start > value) start--;
-    else if (*rest != 0) rest++;
+    if (start > value && strchr(": ", start[-1])) start--;
+    else if (*rest == ':' || *rest == ' ') rest++;
     memmove(start, rest, strlen(rest) + 1);
   }
 }
