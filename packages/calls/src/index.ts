@@ -88,6 +88,7 @@ export {
   findProgram,
   isPythonPackage,
   pythonFilesHash,
+  readStart,
   softwareVersion,
   tooManyFiles,
 } from "./observe/software.js";

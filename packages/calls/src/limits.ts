@@ -68,14 +68,12 @@ export const pythonProcessLimits = Object.freeze({
 export const scriptLimits = Object.freeze({
   /** Maximum number of scripts tracked for one command. Each call checks all of them. */
   followedFiles: 1_000,
+  /** Maximum number of folders in which their words are looked up. */
+  followedFolders: 1_000,
   /** A larger script is watched, but not searched for the names of others. */
   readBytes: 2 * 2 ** 20,
-  /**
-   * Bytes read to find a file's interpreter. `argumentChars` limits the search for a call's arguments in a
-   * script.
-   */
+  /** Bytes read to find a file's interpreter. */
   firstLineBytes: 256,
-  argumentChars: 2_000,
   /** How long calls wait for an edit of a script to be undone before the run stops. */
   waitMs: 10 * 60_000,
   /** How often a run or a waiting call checks the scripts. */

@@ -287,8 +287,8 @@ export {
 } from "./parallel-map/index.js";
 export { columnUses, usesColumn } from "./parallel-map/inputs/used-columns.js";
 export { readBatchScript } from "./parallel-map/rerun/batch-script-files.js";
-export type { ScriptText } from "./parallel-map/rerun/mentioned-files.js";
 export { identifyScript } from "./parallel-map/rerun/script-identity.js";
+export type { ScriptText } from "./parallel-map/rerun/script-texts.js";
 export { scriptVariables } from "./parallel-map/rerun/script-variables.js";
 export type { WaitingSubmission } from "./parallel-map/status/waiting-submissions.js";
 export type {

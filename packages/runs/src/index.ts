@@ -152,7 +152,7 @@ export { pythonText, pythonValueText } from "./inputs/python-text.js";
 export { packLimits, recordLimits, rerunLimits, resultLimits } from "./limits.js";
 export { runSeedOf } from "./records/call-seed.js";
 export type { CodeRecord } from "./records/code-records.js";
-export { FileRecord, type WatchedFiles } from "./records/file-record.js";
+export { FileRecord, noFormerScripts, type WatchedFiles } from "./records/file-record.js";
 export {
   findRun,
   folderOf,

@@ -86,7 +86,7 @@ export function readSubmission(
   const { files, texts } = readBatchScript(location, knownVariables);
   const code = texts.map((one) => one.text).join("\n");
   const shellCode = texts
-    .flatMap((one, at) => (at === 0 || one.isShell ? one.text : []))
+    .flatMap((one, at) => (at === 0 || one.language === "shell" ? one.text : []))
     .join("\n");
   // A helper in another language may mention an array without needing one, so it is no reason to refuse.
   rejectArrayCommands(shellCode);

@@ -22,8 +22,9 @@ type Environment = ProgramStart["env"];
 
 /** @internal The files that the text of a batch script refers to, as absolute paths. */
 export interface ScriptFiles {
-  /** The scripts that it sources, runs or imports. */
+  /** The scripts that it names itself, and those that these may run. Earlier releases had both in `scripts`. */
   readonly scripts: readonly string[];
+  readonly helpers?: readonly string[];
   /** Other files and folders. */
   readonly named: readonly string[];
   /**

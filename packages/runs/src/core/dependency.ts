@@ -142,7 +142,7 @@ export interface FileGroup {
    * - `glob`: it matches a glob in a batch script.
    * - `needed`: it is declared with `needs`.
    * - `code`: it is not a script, but is named by a command's constant arguments or loaded with the function.
-   * - `mentioned`: its name merely occurs in a batch script.
+   * - `mentioned`: its name merely occurs in a script.
    */
   readonly kind: "named" | "folder" | "glob" | "needed" | "code" | "mentioned";
   /** Set if every call has this group, although each may use only some of its files. */

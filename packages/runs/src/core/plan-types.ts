@@ -84,6 +84,8 @@ export interface Evidence {
   /** The files that the code's hash covers, and the other files that the code names. */
   readonly scripts: ReadonlySet<string>;
   readonly codeData: ReadonlySet<string>;
+  /** The scripts that those of a command may run. */
+  readonly helpers: ReadonlySet<string>;
   /** Whether any call names a file or has read it. */
   isKnownInput(path: string): boolean;
   /** Whether a path is one of acme's own files or a run's folder, and the calls' code does not name it. */

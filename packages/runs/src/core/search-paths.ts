@@ -8,7 +8,13 @@ export type ShadowFinder = (before: string, now: string) => string | undefined;
 
 const stemOf = (name: string): string => name.replace(/[./].*/s, "");
 
-export function shadowFinder({ observations, scripts, today, cwd }: Evidence): ShadowFinder {
+export function shadowFinder({
+  observations,
+  scripts,
+  helpers,
+  today,
+  cwd,
+}: Evidence): ShadowFinder {
   const folderByStem = (searchPath: string) =>
     new Map(
       searchPath
@@ -24,7 +30,9 @@ export function shadowFinder({ observations, scripts, today, cwd }: Evidence): S
       /^(?:code|module|software)$/.test(kind) ? path : [],
     );
     return new Set(
-      [...new Set([...scripts, ...paths])].flatMap((path) => path.split("/").map(stemOf)),
+      [...new Set([...scripts, ...helpers, ...paths])].flatMap((path) =>
+        path.split("/").map(stemOf),
+      ),
     );
   };
   const answers = new Map<string, string | undefined>();

@@ -269,7 +269,7 @@ export class Verdicts {
   }
 
   #judgeObserved(attempt: Attempt, inquiry: Inquiry, isSource: boolean): void {
-    const { observations, isIgnored, scripts } = this.#evidence;
+    const { observations, scripts } = this.#evidence;
     const isNamed = (path: string) =>
       inquiry.groups.some(({ listing, files }) => listing === undefined && files.includes(path));
     const rule = (one: Difference) => {
@@ -277,7 +277,7 @@ export class Verdicts {
       // Scripts count through the code's hash, but it knows only those that the call could have run.
       const isScript = scripts.has(name) && one.before[2] !== "absent";
       const isIgnorable = kind !== "declared" && kind !== "image";
-      if (isScript || (isIgnorable && isIgnored(name) && !isNamed(name))) return undefined;
+      if (isScript || (isIgnorable && this.#isIgnored(name) && !isNamed(name))) return undefined;
       if (isSource && (kind === "output" || kind === "declared")) return undefined;
       if (kind !== "named") return observedChange(one, inquiry, this.#runFacts);
       const group = inquiry.groups.find(({ files }) => files.includes(name));
@@ -299,8 +299,13 @@ export class Verdicts {
     this.#addFindings(persistent.filter(isInherited), inquiry, rule);
   }
 
+  /** No pattern hides code. */
+  #isIgnored(path: string): boolean {
+    return this.#evidence.isIgnored(path) && !this.#evidence.helpers.has(path);
+  }
+
   #judgeGroup(group: FileGroup, inquiry: Inquiry, hasKnownReads: boolean): void {
-    const { table, isIgnored, today } = this.#evidence;
+    const { table, today } = this.#evidence;
     const { revision } = inquiry.recorder;
     const { kind, files, listing } = group;
     const isSingle = listing === undefined && files.length === 1;
@@ -317,7 +322,7 @@ export class Verdicts {
     const isIgnorable = kind === "folder" || kind === "glob" || kind === "mentioned";
     this.#addFindings(differences, inquiry, (one) => {
       const [entryKind, path] = one.before;
-      if (inquiry.hasOwnVersion(path) || (isIgnorable && isIgnored(path))) return undefined;
+      if (inquiry.hasOwnVersion(path) || (isIgnorable && this.#isIgnored(path))) return undefined;
       const isFullyObserved = entryKind === "contents" ? inquiry.isFullyObserved : hasKnownReads;
       return namedChange(one, group, { ...inquiry, isFullyObserved }, this.#runFacts);
     });
@@ -466,10 +471,10 @@ export class Verdicts {
   }
 
   #originOf([kind, name]: Dependency): Finding["of"] {
-    const { codeData, settings } = this.#evidence;
+    const { codeData, helpers, settings } = this.#evidence;
     if (codeData.has(name) || (kind === "variable" && settings.some((one) => one[1] === name)))
       return "setting";
-    if (kind === "entries" && name === variablesName) return "code";
+    if (helpers.has(name) || (kind === "entries" && name === variablesName)) return "code";
     return /^(?:code|module|version|software|image|program|search|interpreter|config)$/.test(kind)
       ? "code"
       : "data";

@@ -53,6 +53,14 @@ export interface WatchedFiles {
   readonly sources: readonly (readonly [path: string, sha256: string])[];
 }
 
+/** Earlier releases put the scripts that a command's scripts run into its `code_hash`, up to the revision `until`. */
+interface FormerScripts {
+  readonly until: number;
+  readonly paths: readonly string[];
+}
+
+export const noFormerScripts: FormerScripts = { until: -1, paths: [] };
+
 /** The stored format. Paths are absolute, and refer to the project as it was located at `cwd`. */
 interface StoredRecord {
   readonly cwd: string;
@@ -64,6 +72,7 @@ interface StoredRecord {
   readonly accepted?: readonly AcceptedChange[];
   readonly inputFiles?: readonly (readonly [path: string, sha256: string])[];
   readonly watched?: WatchedFiles | undefined;
+  readonly formerScripts?: FormerScripts;
 }
 
 const moveSnapshot = ({ files, changed, isOpen }: Snapshot, move: Move): Snapshot => ({
@@ -91,6 +100,8 @@ export class FileRecord {
   readonly isFirst: boolean;
   /** Undefined before the first plan, and in some runs of earlier releases. */
   watched: WatchedFiles | undefined;
+  /** They stay in the hash while any result of those revisions is left. */
+  formerScripts: FormerScripts;
   readonly #cwd: string;
   #savedMetadata: string;
   #saving: Promise<void> = Promise.resolve();
@@ -138,6 +149,9 @@ export class FileRecord {
       ...stored.watched,
       sources: withMovedPaths(stored.watched.sources),
     };
+    const { until = revision, paths = stored?.watched?.scripts?.map(([path]) => path) ?? [] } =
+      stored?.formerScripts ?? {};
+    this.formerScripts = { until, paths: paths.map(moved) };
     this.#cwd = cwd;
     this.#savedMetadata = stored?.cwd === cwd ? this.#metadataJson() : "";
     for (const [codeHash, code] of answers.codes) this.codes.set(codeHash, code);
@@ -169,12 +183,12 @@ export class FileRecord {
   }
 
   get #metadata() {
-    const { revisions, acceptances, accepted, inputFiles, watched } = this;
+    const { revisions, acceptances, accepted, inputFiles, watched, formerScripts } = this;
     return {
       revisions: [...revisions.values()],
       codes: [...this.codes],
       judgedEdits: this.judgedEdits.entries(),
-      ...{ acceptances, accepted, inputFiles, watched },
+      ...{ acceptances, accepted, inputFiles, watched, formerScripts },
     };
   }
 

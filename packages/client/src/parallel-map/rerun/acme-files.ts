@@ -50,11 +50,12 @@ export function acmeFileTest(
 }
 
 /** All the code that the calls are known to run, with a character for each byte. */
-function codeText({ fn, cwd }: Pick<MapInFolder, "fn" | "cwd">, code: CodeFiles): string {
+export function codeText({ fn, cwd }: Pick<MapInFolder, "fn" | "cwd">, code: CodeFiles): string {
   const spec = commandSpec(fn);
   const { folder = "", files: [archive] = [] } = getPickled(fn) ?? {};
   const files = [
     ...code.scripts,
+    ...(code.helpers ?? []),
     ...code.modules,
     ...(archive ? [resolve(cwd, folder, archive)] : []),
   ];

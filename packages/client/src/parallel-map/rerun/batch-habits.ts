@@ -10,8 +10,8 @@ import { callArguments } from "../inputs/inputs.js";
 import { type MapDefinition, writesFiles } from "../options/compute-options.js";
 import { displayPath } from "./call-files.js";
 import { type CodeFiles, codeFiles } from "./code-files.js";
-import { readScriptText } from "./follow-scripts.js";
 import { expectedGap } from "./observation.js";
+import { readScriptText } from "./script-texts.js";
 
 const indexVariables = [
   ...["SLURM_ARRAY_TASK_ID", "PBS_ARRAY_INDEX", "PBS_ARRAYID", "SGE_TASK_ID", "LSB_JOBINDEX"],
@@ -150,7 +150,7 @@ function namesSharedFile({ variable, lines, text }: VariableUse): boolean {
 }
 
 function codeTexts({ fn, cwd = process.cwd() }: MapDefinition, files: CodeFiles): CodeText[] {
-  const paths = new Set([...files.scripts, ...files.modules]);
+  const paths = new Set([...files.scripts, ...(files.helpers ?? []), ...files.modules]);
   const fileTexts = [...paths].map((path) => ({
     name: displayPath(path, cwd),
     text: readScriptText(path),

@@ -6,17 +6,10 @@ import { homedir } from "node:os";
 import { basename, dirname, resolve } from "node:path";
 import { readTemplate, type ScriptFiles, templateText, tinyglobby } from "@acme/calls";
 import { knownFolders } from "@acme/runtime/exemptions";
-import {
-  detectLanguage,
-  isScriptOrProgram,
-  readScriptText,
-  ScriptFollower,
-} from "./follow-scripts.js";
-import { mentionedFiles, type ScriptText } from "./mentioned-files.js";
-import { withoutComments } from "./script-languages.js";
-import { isFile, isFolder, isInstalled, type Mention, runtimeMarker } from "./script-places.js";
-import { readCommands, type ShellCommand } from "./shell-commands.js";
-import { mentionsOf } from "./shell-scripts.js";
+import { findMentions } from "./mentioned-files.js";
+import { isFile, isFolder, isInstalled, runtimeMarker } from "./script-places.js";
+import { readScript, readScriptText, type ScriptText } from "./script-texts.js";
+import { readCommands, type ShellCommand, writtenBy } from "./shell-commands.js";
 
 /** Stands for the array index in a word. */
 const indexMark = "\u0002";
@@ -39,8 +32,8 @@ export function readBatchScript(
   { path, folder, input }: ScriptLocation,
   variables: Readonly<Record<string, string>>,
 ): { readonly files: ScriptFiles; readonly texts: readonly ScriptText[] } {
-  const language = detectLanguage(path) ?? "shell";
-  const text = withoutComments(readScriptText(path), language);
+  const script = readScript(path, "shell");
+  const { text, language } = script;
   const collector = new ScriptPathCollector(folder, variables);
   if (language === "shell") collector.readShell(path);
   else
@@ -55,48 +48,31 @@ export function readBatchScript(
   const outputs = new Set([path, ...collector.resolvePaths(collector.outputs)]);
   const inputs = collector.resolvePaths(collector.inputs).filter((one) => !outputs.has(one));
   const existingPaths = inputs.filter((one) => isFile(one) || isFolder(one));
-  const executedPaths = collector
-    .resolvePaths(collector.scripts)
-    .filter((one) => isFile(one) && isScriptOrProgram(one));
-  const follower = new ScriptFollower(folder, [folder, ...executedPaths.map(dirname)]).follow([
-    path,
-    ...executedPaths,
-  ]);
-  const scripts = [...follower.found].filter(
-    (one) => !outputs.has(one) && !follower.written.has(one),
-  );
   const patterns = inputs.filter((one) => !existingPaths.includes(one));
-  const texts = [{ path, text, isShell: language === "shell" }];
-  for (const scriptPath of new Set([...collector.sourced, ...scripts])) {
-    const scriptLanguage = collector.sourced.has(scriptPath) ? "shell" : detectLanguage(scriptPath);
-    if (scriptLanguage === undefined) continue;
-    texts.push({
-      path: scriptPath,
-      text: withoutComments(readScriptText(scriptPath), scriptLanguage),
-      isShell: scriptLanguage === "shell",
-    });
-  }
-  const classifiedPaths = new Set([...scripts, ...existingPaths, ...outputs, ...follower.written]);
+  const mentions = findMentions([script], [...collector.folders], collector.variables);
+  const helpers = mentions.helpers.map((one) => one.path).filter((one) => !outputs.has(one));
+  const scripts = helpers.filter(
+    (one) => existingPaths.includes(one) || collector.sourced.has(one),
+  );
+  const classifiedPaths = new Set([...scripts, ...existingPaths, ...outputs]);
   const files = {
     scripts,
+    helpers: helpers.filter((one) => !scripts.includes(one)),
     named: existingPaths.filter((one) => !scripts.includes(one)),
-    mentioned: mentionedFiles(texts, [...collector.folders], collector.variables).filter(
-      (one) => !classifiedPaths.has(one),
-    ),
+    mentioned: mentions.files.filter((one) => !classifiedPaths.has(one)),
     globs: patterns.filter((one) => !one.includes(indexMark)).flatMap(splitGlob),
     indexed: patterns.filter(isIndexed).map(toIndexTemplate),
     written: [...outputs].map((one) =>
       tinyglobby().escapePath(one).replaceAll(indexMark, "+([0-9])"),
     ),
   };
-  return { files, texts };
+  return { files, texts: [script, ...mentions.helpers] };
 }
 
 /** Collects the words of a shell script that may be paths, with the known variables expanded. */
 class ScriptPathCollector {
   readonly inputs = new Set<string>();
   readonly outputs = new Set<string>();
-  readonly scripts = new Set<string>();
   readonly sourced = new Set<string>();
   /** The working directory, and every folder that the script changes to. */
   readonly folders: Set<string>;
@@ -120,18 +96,12 @@ class ScriptPathCollector {
     const assignedNames = new Set<string>();
     readCommands(readScriptText(path), {
       variables,
-      hasEnvironment: true,
       onCommand: (command) => this.#readCommand(command),
       onAssignment: (name) => assignedNames.add(name),
     });
     // A program may get its list through a variable.
     const values = [...assignedNames].flatMap((name) => variables.get(name) ?? []);
     for (const file of this.resolvePaths(values).filter(isFile)) this.inputs.add(file);
-  }
-
-  #addMention(mention: Mention): void {
-    if (mention.action === "writes") this.outputs.add(mention.name);
-    if (mention.action === "loads") this.scripts.add(mention.name);
   }
 
   #readCommand(command: ShellCommand): void {
@@ -142,7 +112,7 @@ class ScriptPathCollector {
       this.#folderChanges.push(words[0] === "cd" && isUnconditional);
     }
     this.#readWords(words);
-    for (const mention of mentionsOf(command)) this.#addMention(mention);
+    for (const name of writtenBy(command)) this.outputs.add(name);
   }
 
   #readWords(words: readonly string[]): void {

@@ -4,19 +4,25 @@
 
 import { createRequire } from "node:module";
 import type { ScriptFiles } from "@acme/calls";
-import type { Source } from "@acme/runs";
+import type { FileRecord, Source } from "@acme/runs";
 import { moduleFilesOf } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { getPythonInfo } from "../../python/python-function.js";
 import { programFiles } from "./program-files.js";
 import { pythonCodeFiles } from "./python-files.js";
+import { isFile } from "./script-places.js";
 import { isStorableModule } from "./stored-code.js";
 
 /** Absolute paths of files that exist. */
 export interface CodeFiles {
   /** Scripts, programs and modules. They are part of the `code_hash`. */
   readonly scripts: readonly string[];
+  /**
+   * The scripts that those of a command may run. They count for a call that loads them or is not fully observed, and
+   * are searched for variables.
+   */
+  readonly helpers?: readonly string[];
   /** The scripts that the program itself writes. Calls must not wait when these change. */
   readonly rewritten?: readonly string[];
   /** Other files that the code mentions. Calls may write to them, for example to a log. */
@@ -25,7 +31,7 @@ export interface CodeFiles {
   readonly folders: readonly string[];
   /** The globs in a batch script. Their matches are input of all calls, like the files of a folder. */
   readonly globs?: ScriptFiles["globs"] | undefined;
-  /** Other files whose names occur in a batch script. */
+  /** The other files that a command's scripts name, with the helpers. */
   readonly mentioned?: ScriptFiles["mentioned"];
   /** The files whose texts are stored, so that calls run what was submitted. */
   readonly modules: readonly string[];
@@ -75,6 +81,19 @@ export function hashedFiles({ scripts, mainSource, packed: [frames] = [] }: Code
 export function commandCodeFiles(fn: AnyFunction): CodeFiles {
   const spec = commandSpec(fn);
   return spec === undefined ? noCodeFiles : programFiles(spec);
+}
+
+/** The results of an earlier release have a `code_hash` that also covers the scripts which that one has found. */
+export function withFormerScripts(files: CodeFiles, { formerScripts }: FileRecord): CodeFiles {
+  const added = formerScripts.paths.filter((path) => !files.scripts.includes(path) && isFile(path));
+  if (added.length === 0) return files;
+  const others = (paths: readonly string[] = []) => paths.filter((path) => !added.includes(path));
+  const { scripts, helpers, mentioned, data } = files;
+  return {
+    ...files,
+    scripts: [...scripts, ...added],
+    ...{ helpers: others(helpers), mentioned: others(mentioned), data: others(data) },
+  };
 }
 
 /**

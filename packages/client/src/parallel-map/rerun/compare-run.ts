@@ -25,7 +25,7 @@ import { getPickled, getPythonInfo } from "../../python/python-function.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { callsWithInputs, makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { displayPath } from "./call-files.js";
-import { type CodeFiles, codeFiles, noCodeFiles } from "./code-files.js";
+import { type CodeFiles, codeFiles, noCodeFiles, withFormerScripts } from "./code-files.js";
 import { type ComparedCode, codeRecordOf, compareCode } from "./code-version.js";
 import { compareInputs, type InputsComparison } from "./compare-inputs.js";
 import { earlierArguments } from "./config-arguments.js";
@@ -159,7 +159,7 @@ async function compareCalls(input: ComparisonInput) {
   const record = await FileRecord.read(storedRun, map.cwd);
   const foundCodeFiles = runsStoredModules(map)
     ? noCodeFiles
-    : codeFiles(map.fn, input.code.frames, input.inputs.frames);
+    : withFormerScripts(codeFiles(map.fn, input.code.frames, input.inputs.frames), record);
   const configs = new MapConfigs(map, storedRun, foundCodeFiles, record);
   const earlier = earlierArguments({ ...input, pickled, configs, record, code: foundCodeFiles });
   const calls = await compareInputs(map, input.inputs, { storedRun, move, pickled, earlier });

@@ -16,7 +16,7 @@ import {
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { commandSpec } from "../../command/command.js";
 import type { MapDefinition } from "../options/compute-options.js";
-import { withoutComments } from "./script-languages.js";
+import { withoutComments } from "./script-texts.js";
 
 const newline = 0x0a;
 const carriageReturn = 0x0d;

@@ -1,116 +1,147 @@
-// `mentionedFiles` finds the existing files that any word of a script names, since a batch script's results may
-// depend on them. It does not matter what the script does with the word, so this also covers arrays, here-documents,
-// inline programs and scripts in any language.
+// A call that is not fully observed may use any file that its scripts name. `findMentions` finds the existing files
+// that a word of a script names, and so on through those that are scripts. It does not matter what a script does with
+// the word, so this covers arrays, here-documents, inline programs and any language. A word that names a folder makes
+// it a place for the other words, which covers `cd`, search paths and `file.path("R", "fit.R")`.
 import { homedir } from "node:os";
-import { basename, dirname, resolve } from "node:path";
+import { dirname, join, normalize, resolve } from "node:path";
+import { scriptLimits } from "@acme/calls";
+import { filesInFolder, statOf } from "@acme/runs";
+import { isLog } from "@acme/runtime/exemptions";
 import { namesInSync } from "@acme/runtime/files";
-import { orElse } from "@acme/runtime/values";
-import { readScriptText } from "./follow-scripts.js";
-import { isFile, isFolder, isInstalled, runtimeMarker } from "./script-places.js";
-import { readCommands, type ShellCommand } from "./shell-commands.js";
-import { mentionsOf } from "./shell-scripts.js";
+import { addTo, getOrInsert, orElse } from "@acme/runtime/values";
+import { isFolder, isInstalled, runtimeMarker } from "./script-places.js";
+import { isScript, readScript, type ScriptText } from "./script-texts.js";
+import { readWords, type ScriptWords, type Variables } from "./script-words.js";
 
-/** @internal A script without its comments. */
-export interface ScriptText {
-  readonly path: string;
-  readonly text: string;
-  readonly isShell: boolean;
+interface Mentions {
+  /** The files of the user's that are named, except logs and those that a script visibly writes. */
+  readonly files: readonly string[];
+  /** The scripts among them that may run, since more than a message or a copy names them. */
+  readonly helpers: readonly ScriptText[];
+  readonly written: ReadonlySet<string>;
 }
 
-/** A name may contain spaces and punctuation, or be enclosed by them, so the text is split in several ways. */
-const wordPatterns = [
-  /(?<=")[^"\n]+(?=")/g,
-  /(?<=')[^'\n]+(?=')/g,
-  /[^\s"'`;&|()<>]+/g,
-  /[\p{L}\p{N}_./~][\p{L}\p{M}\p{N}_./~+-]*/gu,
-];
-
-const splitWords = (text: string): string[] =>
-  wordPatterns.flatMap((pattern) => text.match(pattern) ?? []);
-
-/**
- * Returns the user's files that the scripts mention, except those that a shell script visibly writes.
- *
- * @param folders - the working directory, followed by the folders that the batch script changes to
- * @param variables - the environment, with the assignments of the batch script
- */
-export function mentionedFiles(
+/** @param folders - the working directory, followed by other folders in which the scripts may run */
+export function findMentions(
   scripts: readonly ScriptText[],
   folders: readonly string[],
-  variables: ReadonlyMap<string, string>,
-): string[] {
-  const [cwd = ""] = folders;
-  const lookup = new FileLookup();
-  const found = new Set<string>();
-  const written = new Set<string>();
-  for (const script of scripts) {
-    const { words, outputs, entered } = readWords(script, variables);
-    const enteredFolders = entered.map((name) => resolve(cwd, name)).filter(isFolder);
-    const searchFolders = [...new Set([...folders, ...enteredFolders])];
-    for (const path of lookup.findFiles(outputs, searchFolders)) written.add(path);
-    for (const path of lookup.findFiles(words, [...searchFolders, dirname(script.path)]))
-      found.add(path);
-  }
-  return [...found].filter((path) => !written.has(path) && !isInstalled(path, cwd)).sort();
-}
-
-function readWords(
-  { path, text, isShell }: ScriptText,
-  inheritedVariables: ReadonlyMap<string, string>,
-) {
-  const variables = new Map(inheritedVariables);
-  const shellCommands: ShellCommand[] = [];
-  const onCommand = (command: ShellCommand) => void shellCommands.push(command);
-  if (isShell) readCommands(readScriptText(path), { variables, hasEnvironment: true, onCommand });
-  const commands = shellCommands.map(({ words }) => words);
-  const mentions = shellCommands.flatMap(mentionsOf);
-  const namesForAction = (action: string) =>
-    mentions.flatMap((one) => (one.action === action && "name" in one ? one.name : []));
-  // The commands have each variable's value at their line, but lack here-documents and assignments.
-  const expanded = text.replaceAll(
-    /\$(?:(\w+)|\{(\w+)\})/g,
-    (all, plain, braced) => variables.get(plain ?? braced) ?? all,
-  );
-  const words = [...commands.flat(), ...[text, expanded, ...commands.flat()].flatMap(splitWords)];
-  const modifyingCommands = commands.filter(([program = ""]) =>
-    /^(?:rm|touch)$/.test(basename(program)),
-  );
-  // A script in any language may get a file's name from a variable.
-  const values = text.match(/\b[A-Za-z_]\w*/g)?.flatMap((name) => variables.get(name) ?? []) ?? [];
+  variables: Variables,
+): Mentions {
+  const search = new MentionSearch(folders);
+  for (const script of scripts) search.addScript(script, variables);
+  search.follow("active");
+  const helpers = [...search.scripts.values()].slice(scripts.length);
+  search.follow("all");
+  const { found, written } = search;
   return {
-    words: [...words, ...values],
-    outputs: [
-      ...namesForAction("writes"),
-      ...modifyingCommands.flatMap((command) => command.slice(1)),
-    ],
-    entered: namesForAction("enters"),
+    files: [...found].filter((path) => !written.has(path) && !isLog(path)).sort(),
+    helpers: helpers.filter(({ path }) => !written.has(path)),
+    written,
   };
 }
 
-/** Lists each folder once, because most words are not files, and on NFS every failed `stat` asks the server. */
-class FileLookup {
-  /** Undefined for a folder that cannot be listed. Its files may still be readable. */
-  readonly #listings = new Map<string, ReadonlySet<string> | undefined>();
+/** A relative path that a script has, and the variables that it would pass to a script of that name. */
+interface Name {
+  readonly path: string;
+  readonly variables: Variables;
+}
 
-  findFiles(words: readonly string[], folders: readonly string[]): string[] {
-    const paths = [...new Set(words)]
-      .filter((word) => !word.includes(runtimeMarker) && !word.startsWith("//"))
-      .map((word) => word.replace(/^~(?=\/)/, homedir()))
-      .flatMap((word) =>
-        folders.filter((one) => this.#mayExist(word, one)).map((one) => resolve(one, word)),
-      );
-    return [...new Set(paths)].filter(isFile);
+/** Used once. Every name is tried in every folder, since a script's search path also holds for those it loads. */
+class MentionSearch {
+  readonly found = new Set<string>();
+  readonly written = new Set<string>();
+  readonly scripts = new Map<string, ScriptText>();
+  readonly #workingFolders: readonly string[];
+  readonly #words: ScriptWords[] = [];
+  /** By their first part. Most words are not files, and on NFS every failed `stat` asks the server. */
+  readonly #names = new Map<string, Name[]>();
+  readonly #folders: Set<string>;
+  readonly #listings = new Map<string, readonly string[] | undefined>();
+  readonly #tried = new Set<string>();
+
+  constructor(folders: readonly string[]) {
+    this.#workingFolders = folders;
+    this.#folders = new Set(folders);
   }
 
-  #mayExist(word: string, folder: string): boolean {
-    const [firstSegment = ""] = word.split("/", 1);
-    if (/^\.{0,2}$/.test(firstSegment)) return true;
-    if (!this.#listings.has(folder)) {
-      this.#listings.set(
-        folder,
-        orElse(() => new Set(namesInSync(folder)), undefined),
-      );
+  addScript(script: ScriptText, variables: Variables): void {
+    this.scripts.set(script.path, script);
+    this.#folders.add(dirname(script.path));
+    this.#words.push(readWords(script, variables));
+  }
+
+  /** Searches breadth first, so that the limit drops the most distant scripts. */
+  follow(which: "active" | "all"): void {
+    for (let done = 0; done < this.#words.length; ) {
+      for (const words of this.#words.slice(done)) {
+        done += 1;
+        this.#addWords(words, words[which]);
+      }
+      for (const folder of this.#folders) this.#searchIn(folder);
     }
-    return this.#listings.get(folder)?.has(firstSegment) ?? true;
   }
+
+  #addWords(words: ScriptWords, names: readonly string[]): void {
+    const { script, variables, outputs, entered, sourced, trees } = words;
+    const [cwd = ""] = this.#workingFolders;
+    const current = [...this.#workingFolders, ...entered.map((name) => resolve(cwd, name))];
+    const placesOf = (name: string, folders = [...current, dirname(script.path)]) =>
+      folders.map((one) => resolve(one, name.replace(/^~(?=\/)/, homedir())));
+    for (const path of outputs.flatMap((name) => placesOf(name, current))) this.written.add(path);
+    for (const path of sourced.flatMap((name) => placesOf(name))) this.#try(path, variables, true);
+    for (const folder of trees.flatMap((name) => placesOf(name))) this.#addTree(folder);
+    if (/\bhere\(/.test(script.text)) this.#folders.add(projectRoot(cwd));
+    for (const name of new Set(names)) {
+      if (name.includes(runtimeMarker) || name.startsWith("//")) continue;
+      // What starts with a slash may follow a computed folder, as in `$(dirname "$0")/fit.sh`.
+      const path = normalize(name.replace(/^\/+/, "")).replace(/\/$/, "");
+      if (path === ".") continue;
+      const leavesFolder = /^(?:\.\.(?:\/|$)|~\/)/.test(path);
+      if (!leavesFolder) addTo(this.#names, path.replace(/\/.*/s, ""), { path, variables });
+      const direct = leavesFolder ? placesOf(path) : name.startsWith("/") ? [resolve(name)] : [];
+      for (const one of direct) this.#try(one, variables);
+    }
+  }
+
+  #searchIn(folder: string): void {
+    const list = () => orElse(() => namesInSync(folder), undefined);
+    // The files of a folder that cannot be listed may still be readable.
+    for (const entry of getOrInsert(this.#listings, folder, list) ?? [...this.#names.keys()]) {
+      for (const { path, variables } of this.#names.get(entry) ?? []) {
+        this.#try(join(folder, path), variables);
+        // MATLAB finds the methods of a class in its folder.
+        if (!entry.startsWith("@")) continue;
+        for (const method of filesInFolder(join(folder, entry)) ?? [])
+          if (method.endsWith(".m")) this.#try(join(folder, entry, method), variables);
+      }
+    }
+  }
+
+  #try(path: string, variables: Variables, isSourced = false): void {
+    if (this.#tried.has(path) && !isSourced) return;
+    this.#tried.add(path);
+    const stats = statOf(path);
+    const isDirectory = stats?.isDirectory() === true;
+    if (isInstalled(isDirectory ? `${path}/` : path, this.#workingFolders[0] ?? "")) return;
+    if (isDirectory && this.#folders.size < scriptLimits.followedFolders) this.#folders.add(path);
+    if (!stats?.isFile()) return;
+    this.found.add(path);
+    if (this.scripts.has(path) || this.scripts.size > scriptLimits.followedFiles) return;
+    if (isSourced || isScript(path))
+      this.addScript(readScript(path, isSourced ? "shell" : undefined), variables);
+  }
+
+  /** Adds the subfolders that hold MATLAB's functions, as its `genpath` does. */
+  #addTree(folder: string): void {
+    for (const name of (isFolder(folder) && filesInFolder(folder)) || [])
+      if (name.endsWith(".m")) this.#folders.add(dirname(join(folder, name)));
+  }
+}
+
+/** The folder that R's `here()` stands for. */
+function projectRoot(cwd: string): string {
+  const marker = /^(?:\.here|\.git|DESCRIPTION|.*\.Rproj)$/;
+  for (let folder = cwd; folder !== dirname(folder); folder = dirname(folder))
+    if (orElse(() => namesInSync(folder), []).some((name) => marker.test(name))) return folder;
+  return cwd;
 }

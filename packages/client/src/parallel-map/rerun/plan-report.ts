@@ -133,9 +133,14 @@ function describeWatched(map: MapInFolder, { codeFiles, files }: Comparison): st
   const common = [...settings, ...[...observations.common.values()].flat()];
   const countCommon = (kind: string) =>
     new Set(common.flatMap((one) => (one[0] === kind ? one[1] : []))).size;
-  const { scripts, data, modules } = codeFiles;
-  const codeFileCount = new Set([...scripts, ...data, ...modules, ...observations.modulePaths()])
-    .size;
+  const { scripts, helpers = [], data, modules } = codeFiles;
+  const codeFileCount = new Set([
+    ...scripts,
+    ...helpers,
+    ...data,
+    ...modules,
+    ...observations.modulePaths(),
+  ]).size;
   const spec = commandSpec(map.fn);
   const codeLabel = spec === undefined || spec.script ? "code" : "the command line";
   const countIfAny = (count: number, what: string) => (count === 0 ? [] : [pluralize(count, what)]);

@@ -1,22 +1,26 @@
-// Which files belong to the code of a command. They are real files; nothing is run.
+// Which scripts a command may run, and which other files they mention. They are real files; nothing is run.
 // Each project also has files that must not be followed: those of comments, data and outputs.
 import { mkdirSync, writeFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { scriptLimits } from "@acme/calls";
 import { expect, test } from "vitest";
 import { command } from "../../command/command.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { commandCodeFiles } from "./code-files.js";
 
-function filesOf([program = "", ...args]: string[], files: Record<string, string>, log?: string) {
-  const cwd = temporaryFolder();
+function write(cwd: string, files: Record<string, string>): void {
   for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(cwd, name)), { recursive: true });
     writeFileSync(join(cwd, name), text);
   }
-  const { scripts, data } = commandCodeFiles(command(program, args, { cwd, log }));
+}
+
+function filesOf([program = "", ...args]: string[], files: Record<string, string>, log?: string) {
+  const cwd = temporaryFolder();
+  write(cwd, files);
+  const { scripts, helpers = [], data } = commandCodeFiles(command(program, args, { cwd, log }));
   const shown = (paths: readonly string[]) => paths.map((path) => relative(cwd, path)).sort();
-  return { scripts: shown(scripts), data: shown(data) };
+  return { scripts: shown([...scripts, ...helpers]), data: shown(data) };
 }
 
 const empty = (names: string) => Object.fromEntries(names.split(" ").map((name) => [name, ""]));
@@ -71,25 +75,26 @@ test.each([
      source(local = TRUE,
             file = file.path("R", "e.R")); source(paste0(dir, "/f.R")); system2("bash", c("g.sh", x))
      read.csv("no.csv"); writeLines(text, "made.R"); source("made.R"); cat("see", "a.R")`,
-    "R/d.R R/e.R a.R b.R c.cpp f.R g.sh",
-    "no.R no.csv made.R",
+    "R/d.R R/e.R a.R b.R f.R g.sh",
+    "c.cpp no.R no.csv made.R",
   ],
   [
     "bin/run.sh",
     `. ./a.env; source "$(dirname "$0")/b.sh" # bash no.sh
      HERE="$(cd "$(dirname "\${BASH_SOURCE[0]}")/.." && pwd)"; FIT=d.R
-     if true; then X=1 bash -e "$HERE/c.sh" no.sh; fi
+     if true; then X=1 bash -e "$HERE/c.sh"; fi
      n=$(Rscript --vanilla $FIT "$1" | wc -l) && srun -n 2 python3 -u \\
-       e.py no.py > no.csv 2>&1
+       e.py > no.csv 2>&1
      echo "bash no.sh"; cat no.sh; cp d.R $OUT/d.R; ./f.sh; ./compiled; source venv/bin/activate
-     cat > made.sh <<EOF\nbash no.sh\nEOF\nsh made.sh
+     cat > made.sh <<EOF\nfit\nEOF\nsh made.sh
      R --no-save <<EOF\nsource("g.R")\nEOF\ncd sub; julia -t 4 h.jl`,
     "a.env bin/b.sh c.sh d.R e.py f.sh g.R sub/h.jl",
-    "no.sh no.py no.csv compiled venv/bin/activate made.sh",
+    "no.sh no.csv compiled venv/bin/activate made.sh",
   ],
   [
     "fit.py",
-    `sys.path.insert(0, "lib")\nimport a\nsubprocess.run([sys.executable, "b.py", "no.py"])`,
+    `"""See no.py."""\nsys.path.insert(0, "lib")\nimport a\nsubprocess.run([sys.executable, "b.py"])
+print("now run no.py"); no.fit()`,
     "b.py lib/a.py",
     "no.py",
   ],
@@ -97,7 +102,7 @@ test.each([
     "src/fit.jl",
     `include("a.jl"); include(joinpath(@__DIR__, "..", "b.jl"))\n#=\ninclude("no.jl")\n=#`,
     "b.jl src/a.jl",
-    "a.jl src/no.jl",
+    "src/no.jl",
   ],
   ["fit.m", "run('a.m'); x = y';\nrun lib/b\n% run('no.m')", "a.m lib/b.m", "no.m"],
   [
@@ -106,13 +111,13 @@ test.each([
     "b.pl c.pl lib/Lab/A.pm",
     "no.pl",
   ],
-  ["x/fit.rb", `require_relative "a"\nrequire './b' # require "no"`, "b.rb x/a.rb", "a.rb no.rb"],
+  ["x/fit.rb", `require_relative "a"\nrequire './b' # require "no"`, "b.rb x/a.rb", "no.rb"],
   [
     "fit.mjs",
     `import a from "./a.mjs"; require("./b"); await import("./c.js"); // import "./no.js"
-     import d from "./no.json"; import "no"`,
+     import d from "./data.json"; import "no"`,
     "a.mjs b/index.js c.js",
-    "no.js no.json",
+    "no.js data.json",
   ],
   ["fit.do", `do a\nquietly run "$root/b.do"\n* do no\nuse no.dta`, "a.do b.do", "no.do no.dta"],
 ])("%s leads to the scripts that it names", (main, text, followed, others) => {
@@ -121,6 +126,26 @@ test.each([
     scripts: [main, ...followed.split(" ")].sort(),
     data: [],
   });
+});
+
+test("mentions are found through scripts, also outside the project, but not through data", () => {
+  const root = temporaryFolder();
+  const files = {
+    "study/.here": "",
+    "study/R/a.R": 'read.csv(file.path("../../lab", "atlas.csv")); sink("run.log")',
+    "study/fit/run.sh": 'Rscript -e \'source(here("R/a.R"))\' list.txt; echo "see plot.R"',
+    "study/fit/plot.R": 'read.csv("colours.csv")',
+    "study/fit/list.txt": "no.csv",
+    ...empty("lab/atlas.csv study/fit/colours.csv study/fit/no.csv study/fit/run.log"),
+  };
+  write(root, files);
+  const found = commandCodeFiles(command("sh", ["run.sh"], { cwd: join(root, "study/fit") }));
+  const names = (paths: readonly string[] = []) => paths.map((path) => basename(path)).join(" ");
+  expect([found.scripts, found.helpers, found.mentioned].map(names)).toEqual([
+    "run.sh",
+    "a.R",
+    "atlas.csv a.R colours.csv list.txt plot.R",
+  ]);
 });
 
 test("follows scripts through other languages and cycles, up to a limit", () => {

@@ -1,44 +1,36 @@
-// Finds the code files of a command: the files named by its constant arguments, and the scripts that those
-// run. They must be known before any call runs, so this relies on reading the scripts.
+// Finds the code files of a command: those that its constant arguments name, and those that its scripts mention.
 
-import { basename, delimiter, dirname, resolve } from "node:path";
-import { type CommandSpec, pathsIn, type Template } from "@acme/calls";
-import { isScriptOrProgram, ScriptFollower } from "./follow-scripts.js";
-import { isFile, isFolder, isInstalled, moduleFiles, runtimeMarker } from "./script-places.js";
+import { join, resolve } from "node:path";
+import { type CommandSpec, pathsIn, type ScriptFiles, type Template } from "@acme/calls";
+import { findMentions } from "./mentioned-files.js";
+import { isFile, isFolder, isInstalled, runtimeMarker } from "./script-places.js";
+import { isProgram, isScript, readScript, type ScriptText } from "./script-texts.js";
 
 /** Returns a command's `CodeFiles`; see code-files.ts. */
 export function programFiles(spec: CommandSpec) {
-  const { folder, named, namedFolders, libraries, commandWords } = commandFiles(spec);
-  const scripts = named.filter(isScriptOrProgram);
-  // Find the scripts that the command names directly, and their Python imports. These are code even if
-  // the program writes them.
-  const importFollower = new ScriptFollower(
-    folder,
-    libraries,
-    ({ action }) => action === "imports",
-  );
-  const directScripts = importFollower.follow(scripts.filter((path) => path.endsWith(".py"))).found;
-  for (const path of scripts) directScripts.add(path);
-  const { found, written } = new ScriptFollower(folder, libraries).follow(scripts, commandWords);
-  // An indirectly referenced script that the program writes is an output, not code.
-  const sourced = [...found].filter((path) => !directScripts.has(path) && !written.has(path));
-  const code = [...directScripts, ...sourced];
-  const {
-    scripts: batchScripts = [],
-    named: batchNamedPaths = [],
-    globs,
-    mentioned,
-  } = spec.script?.files ?? {};
-  code.push(...batchScripts.filter((path) => isFile(path) && !code.includes(path)));
+  const { folder, named, namedFolders, logPath, line, variables } = commandFiles(spec);
+  const direct = named.filter((path) => isScript(path) || isProgram(path));
+  const texts = direct.filter(isScript).map((path) => readScript(path));
+  const found = findMentions([line, ...texts], [folder], variables);
+  const batch: Partial<ScriptFiles> = spec.script?.files ?? {};
+  const { scripts: ofBatch = [], named: namedInBatch = [], helpers = [], mentioned = [] } = batch;
+  const scripts = [...new Set([...direct, ...ofBatch.filter(isFile)])];
+  const data = [...new Set([...named, ...namedInBatch.filter(isFile)])];
+  const without = (paths: readonly string[], others: readonly string[]) => {
+    const known = new Set(others);
+    return [...new Set(paths)].filter((path) => !known.has(path));
+  };
   return {
-    globs,
-    mentioned,
-    scripts: code,
-    rewritten: code.filter((path) => written.has(path)),
-    data: [...new Set([...named, ...batchNamedPaths.filter(isFile)])].filter(
-      (path) => !code.includes(path),
+    globs: batch.globs,
+    scripts,
+    helpers: without(
+      [...found.helpers.map(({ path }) => path), ...helpers.filter(isFile)],
+      scripts,
     ),
-    folders: [...new Set([...namedFolders, ...batchNamedPaths.filter(isFolder)])],
+    mentioned: without([...found.files, ...mentioned], [...scripts, ...data, logPath]),
+    rewritten: scripts.filter((path) => found.written.has(path)),
+    data: without(data, scripts),
+    folders: [...new Set([...namedFolders, ...namedInBatch.filter(isFolder)])],
     modules: [],
   };
 }
@@ -54,7 +46,7 @@ const maskPlaceholders = (template: Template): string =>
   template.map((part) => (typeof part === "string" ? part : runtimeMarker)).join("");
 
 /** Resolves the files and folders that the command line itself names, without reading any script. */
-function commandFiles({ program, args, env, cwd, defaultCwd, log }: CommandSpec) {
+function commandFiles({ program, args, env, cwd, defaultCwd, log, script }: CommandSpec) {
   // If each call has its own working directory, relative paths name per-call files, not code.
   const folder = resolve(defaultCwd, cwd !== null && isConstant(cwd) ? cwd.join("") : "");
   const hasPerCallCwd = cwd !== null && !isConstant(cwd);
@@ -70,20 +62,15 @@ function commandFiles({ program, args, env, cwd, defaultCwd, log }: CommandSpec)
   const namedFolders = resolvePaths(args.filter(isConstant).map(maskPlaceholders)).filter(
     (path) => isFolder(path) && !isInstalled(`${path}/`, folder),
   );
-  const pythonPathTemplate = env.find(([name]) => name === "PYTHONPATH")?.[1];
-  const pythonPath =
-    pythonPathTemplate === undefined
-      ? (process.env.PYTHONPATH ?? "")
-      : maskPlaceholders(pythonPathTemplate);
-  const folders = ["", ...pythonPath.split(delimiter)].map((one) => resolve(folder, one));
-  const name = basename(maskPlaceholders(program));
-  const isModule = name.startsWith("python") && words.includes("-m");
-  const module = isModule ? moduleFiles(`${words[words.indexOf("-m") + 1]}.__main__`, folders) : [];
+  // A batch script has been searched with its arguments.
+  const text = hasPerCallCwd || script ? "" : [maskPlaceholders(program), ...words].join(" ");
+  const line: ScriptText = { path: join(folder, runtimeMarker), text, language: "shell" };
+  const own = env.map(([name, value]) => [name, maskPlaceholders(value)] as const);
+  const inherited = Object.entries(process.env) as [string, string][];
   return {
-    folder,
+    ...{ folder, logPath, line },
     namedFolders: [...new Set(namedFolders)],
-    named: [...new Set([...files, ...module])],
-    libraries: [...files.filter((path) => path.endsWith(".py")).map(dirname), ...folders],
-    commandWords: hasPerCallCwd ? [] : [name, ...args.map(maskPlaceholders)],
+    named: [...new Set(files)],
+    variables: new Map([...inherited, ["PWD", folder], ...own]),
   };
 }

@@ -2,7 +2,7 @@
 // interpreter. Workers record the modules that calls actually import.
 
 import { hash } from "node:crypto";
-import { delimiter, dirname, resolve } from "node:path";
+import { join, resolve } from "node:path";
 import type { Source } from "@acme/runs";
 import type { PythonTarget } from "../../python/function-info.js";
 import {
@@ -13,8 +13,9 @@ import {
   type UserModule,
 } from "../../python/python-function.js";
 import type { MapDefinition } from "../options/compute-options.js";
-import { ScriptFollower } from "./follow-scripts.js";
-import { moduleFiles } from "./script-places.js";
+import { findMentions } from "./mentioned-files.js";
+import { runtimeMarker } from "./script-places.js";
+import { readScript, type ScriptText } from "./script-texts.js";
 import { isRestored } from "./stored-code.js";
 
 /**
@@ -54,15 +55,19 @@ function mainSourceOf(target: PythonTarget): Source | undefined {
  */
 function findImportsInSource(target: PythonTarget): UserModule[] {
   const mainFile = sourceFile(target);
-  const searchPath = ["", ...(process.env.PYTHONPATH ?? "").split(delimiter)].map((one) =>
-    resolve(one),
+  const cwd = process.cwd();
+  const script: ScriptText =
+    mainFile === undefined
+      ? {
+          path: join(cwd, runtimeMarker),
+          text: target.type === "module" ? `import ${target.module}` : "",
+          language: "python",
+        }
+      : readScript(mainFile);
+  const variables = new Map([["PYTHONPATH", process.env.PYTHONPATH ?? ""]]);
+  return findMentions([script], [cwd], variables).helpers.flatMap(({ path }) =>
+    path.endsWith(".py") ? { path, isNeighbour: true } : [],
   );
-  const folders = mainFile === undefined ? searchPath : [dirname(mainFile), ...searchPath];
-  const files =
-    target.type === "module" ? moduleFiles(target.module, folders) : [mainFile ?? []].flat();
-  const follower = new ScriptFollower(process.cwd(), folders, ({ action }) => action === "imports");
-  const importedPaths = [...follower.follow(files).found].filter((path) => path !== mainFile);
-  return importedPaths.map((path) => ({ path, isNeighbour: true }));
 }
 
 /**

@@ -36,7 +36,7 @@ import picomatch from "picomatch";
 import { commandSpec } from "../../command/command.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { programState } from "../options/program-state.js";
-import { acmeFileTest } from "./acme-files.js";
+import { acmeFileTest, codeText } from "./acme-files.js";
 import { displayPath, type NeededFiles } from "./call-files.js";
 import { type CodeFiles, hashedFiles } from "./code-files.js";
 import { argumentsByCall } from "./config-arguments.js";
@@ -101,7 +101,7 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   const survey = new FileSurvey(record.table, observations.images);
   const named = new NamedFiles(map, { survey, observations, code });
   const needed = await named.inspectCallFiles(storedRun, calls);
-  const settings = mapSettings(map, code.scripts);
+  const settings = mapSettings(map, [...code.scripts, ...(code.helpers ?? [])]);
   const runParts = await currentRunParts(observations.entries());
   const inspection = { observations, earlierGaps, survey, named, settings, runParts };
   const evidence = buildEvidence(request, inspection);
@@ -117,7 +117,7 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   const unrecorded = [
     ...(await adoptEarlierResults(request, evidence, presentState(request.storedRun))),
     ...adoptedSettings(map.fn, results.values(), cwd),
-    ...adoptUnrecorded(request, evidence),
+    ...adoptUnrecorded(request, evidence, () => codeText(map, { ...code, helpers: [] })),
     ...(request.hasEndedCalls
       ? linesAfterCalls({ ...ended, isDeclared: named.declaredOutputs(), groups: named.groups })
       : []),
@@ -236,6 +236,7 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
       return nearby.listing;
     },
     scripts: new Set(hashedFiles(code)),
+    helpers: new Set(code.helpers),
     codeData: new Set(code.data),
     isKnownInput(path) {
       namedPaths ??= new Set([...named.groups].flatMap(({ files }) => files));

@@ -7,9 +7,9 @@ afterEach(() => void vi.unstubAllEnvs());
 
 function namesFor(body: string, helper = "", ownNames: string[] = []): string[] {
   const scripts = [
-    { path: "/job.sh", text: `${body}\n`, isShell: true },
-    { path: "/helper", text: helper, isShell: helper.startsWith("X=") },
-  ];
+    { path: "/job.sh", text: `${body}\n`, language: "shell" },
+    { path: "/helper", text: helper, language: helper.startsWith("X=") ? "shell" : undefined },
+  ] as const;
   return scriptVariables(scripts, ownNames);
 }
 

@@ -9,7 +9,7 @@ import { basename } from "node:path";
 import { isUsersVariable } from "@acme/calls";
 import { possibleLoginVariables } from "@acme/runtime/exemptions";
 import { parseShell, unconditionalCommands } from "../../command/shell-syntax.js";
-import type { ScriptText } from "./mentioned-files.js";
+import type { ScriptText } from "./script-texts.js";
 
 /**
  * The parts of a script in which a word is visibly read as a variable. A parser would miss those in strings, as in
@@ -27,10 +27,10 @@ const readPatterns = [
 const identifiersIn = (text: string): string[] => text.match(/\b[A-Za-z_]\w*/g) ?? [];
 
 /** Returns the variables that a script always sets before any other use, with the position of the assignment. */
-function findAssignments({ text, isShell }: ScriptText): Map<string, number> {
+function findAssignments({ text, language }: ScriptText): Map<string, number> {
   const assigned = new Map<string, number>();
   // The parser would slow the start of every command, though few set a variable.
-  if (!isShell || !/^(?:export )?\w+=/m.test(text)) return assigned;
+  if (language !== "shell" || !/^(?:export )?\w+=/m.test(text)) return assigned;
   const seen = new Set<string>();
   let from = 0;
   for (const command of unconditionalCommands(parseShell(text))) {
@@ -93,7 +93,7 @@ export function scriptVariables(
     for (const name of new Set(text.match(/[A-Za-z_][\w-]*/g)).values()) {
       for (const variable of functionVariables(name).filter((one) => !functions.has(one))) {
         functions.add(variable);
-        texts.push({ path: name, text: process.env[variable] ?? "", isShell: true });
+        texts.push({ path: name, text: process.env[variable] ?? "", language: "shell" });
       }
     }
   }

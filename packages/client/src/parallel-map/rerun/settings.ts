@@ -13,12 +13,10 @@ import { getPickled, getPythonInfo } from "../../python/python-function.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { displayPath } from "./call-files.js";
 import { hasStreams } from "./copied-generators.js";
-import { detectLanguage, readScriptText } from "./follow-scripts.js";
-import type { ScriptText } from "./mentioned-files.js";
 import { moduleConfigs } from "./module-configs.js";
 import { describePython } from "./moved-python.js";
 import { pointerVariables } from "./pointer-variables.js";
-import { withoutComments } from "./script-languages.js";
+import { isProgram, readScript, type ScriptText, withoutComments } from "./script-texts.js";
 import { scriptVariables } from "./script-variables.js";
 
 export interface MapSettings {
@@ -51,7 +49,7 @@ const searchEntries = (cwd: string): ValueDependency[] =>
     ];
   });
 
-/** @param scripts - the paths of the scripts and programs that a command is known to run */
+/** @param scripts - the paths of the scripts and programs that a command may run */
 export function mapSettings(map: MapInFolder, scripts: readonly string[]): MapSettings {
   const { entries, ...rest } = namedSettings(map, scripts);
   if (map.comparison === "view") {
@@ -101,7 +99,9 @@ function namedSettings(
         texts,
         spec.env.map(([name]) => name),
       );
-  const hasOwnPath = texts.some(({ text, isShell }) => isShell && setsSearchPath.test(text));
+  const hasOwnPath = texts.some(
+    ({ text, language }) => language === "shell" && setsSearchPath.test(text),
+  );
   return {
     entries: [
       ...names.map(
@@ -124,12 +124,10 @@ function commandTexts(
     script === undefined
       ? [...words, ...assignments].join(" ")
       : withoutComments(script.bytes, "shell");
-  const others = scripts.map((path) => {
-    const language = detectLanguage(path);
-    const text = language ? withoutComments(readScriptText(path), language) : programStrings(path);
-    return { path, text, isShell: language === "shell" };
-  });
-  return [{ path: "", text: main, isShell: true }, ...others];
+  const others = scripts.map((path) =>
+    isProgram(path) ? { path, text: programStrings(path), language: undefined } : readScript(path),
+  );
+  return [{ path: "", text: main, language: "shell" }, ...others];
 }
 
 /** The names that a compiled program may pass to `getenv`. */
@@ -137,7 +135,6 @@ function programStrings(path: string): string {
   const isSmall = (stampOf(path)?.bytes ?? Infinity) <= rerunLimits.hashedFileBytes;
   const bytes = isSmall ? orElse(() => readFileSync(path), undefined) : undefined;
   if (bytes === undefined) return "";
-  if (bytes.toString("latin1", 0, 4) !== "\x7fELF") return readScriptText(path);
   return Object.keys(process.env)
     .filter((name) => name.length > 1 && bytes.includes(`\0${name}\0`))
     .join(" ");

@@ -22,15 +22,12 @@ export interface ShellCommand {
   readonly words: readonly string[];
   /** The files that it is redirected to. */
   readonly outputs: readonly string[];
-  readonly hereDocuments: readonly string[];
   readonly isUnconditional: boolean;
 }
 
 export interface ShellListener {
-  /** The known variables, which the script's assignments update. */
+  /** The environment, which the script's assignments update. */
   readonly variables: Map<string, string>;
-  /** Whether `variables` has the whole environment, so that `${X:-a}` means `a` if it lacks X. */
-  readonly hasEnvironment: boolean;
   onCommand(command: ShellCommand): void;
   onAssignment?(name: string): void;
 }
@@ -41,6 +38,16 @@ export function readCommands(text: string, listener: ShellListener): void {
   const unconditional = scripts.length === 1 ? scripts.flatMap(unconditionalCommands) : [];
   const reader = new CommandReader(listener, new Set(unconditional));
   for (const script of scripts) reader.visit(script);
+}
+
+/** The files that a command visibly writes. */
+export function writtenBy({ words: [program = "", ...args], outputs }: ShellCommand): string[] {
+  const editsInPlace = program === "sed" && args.some((word) => /^(?:-i|--in-place)/.test(word));
+  if (program === "tee" || editsInPlace) return [...outputs, ...args];
+  if (/^(?:cp|mv|ln|install|rsync)$/.test(program)) return [...outputs, ...args.slice(-1)];
+  // `R CMD BATCH fit.R fit.out` writes its second file.
+  const batchFiles = args[1] === "BATCH" ? args.slice(2).filter((word) => word[0] !== "-") : [];
+  return [...outputs, ...batchFiles.slice(1)];
 }
 
 /** Walks a syntax tree, tracks the assignments, and reports each command to the listener. */
@@ -97,18 +104,15 @@ class CommandReader {
   ): void {
     const words = [...args];
     const outputs: string[] = [];
-    const hereDocuments: string[] = [];
     for (const redirect of redirects) {
-      if (redirect.type === "HereDoc") {
-        this.visit(redirect.body);
-        hereDocuments.push(redirect.body.text);
-      } else if (redirect.target !== undefined) {
+      if (redirect.type === "HereDoc") this.visit(redirect.body);
+      else if (redirect.target !== undefined) {
         const target = this.#expand(redirect.target);
         const isDescriptor = redirect.operator.endsWith("&") && /^\d*-?$/.test(target);
         if (!isDescriptor) (redirect.operator.includes(">") ? outputs : words).push(target);
       }
     }
-    this.#listener.onCommand({ words, outputs, hereDocuments, isUnconditional });
+    this.#listener.onCommand({ words, outputs, isUnconditional });
   }
 
   #assign({ name, value, append }: Assignment): void {
@@ -177,7 +181,7 @@ class CommandReader {
     const value = this.#valueOf(parameter);
     if (isWhole && (operation === undefined || operation.operator.endsWith("?"))) return value;
     const hasDefault = operation?.type === "Default" && !operation.operator.endsWith("+");
-    if (isWhole && hasDefault && this.#listener.hasEnvironment) {
+    if (isWhole && hasDefault) {
       const defaultValue = this.#expand(operation.operand);
       return value === "" || value.includes(runtimeMarker) ? defaultValue : value;
     }

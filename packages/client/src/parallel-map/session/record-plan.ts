@@ -2,7 +2,13 @@
 // `recordPlan` updates it for a new plan: it adds the new versions and the changes that the user has accepted, and
 // drops what no result needs any more.
 
-import { currentRules, type FileRecord, hasSameContent, isListedAtStart } from "@acme/runs";
+import {
+  currentRules,
+  type FileRecord,
+  hasSameContent,
+  isListedAtStart,
+  noFormerScripts,
+} from "@acme/runs";
 import type { Comparison } from "../rerun/compare-run.js";
 import { gapOfAllCalls } from "../rerun/observation.js";
 import type { RunFiles } from "../rerun/run-files.js";
@@ -38,6 +44,8 @@ export function recordPlan(map: MapOnDisk, compared: Comparison, revision: numbe
   const codes = new Set(codesInUse(compared).map(([, codeHash]) => codeHash));
   for (const codeHash of record.codes.keys())
     if (!codes.has(codeHash)) record.codes.delete(codeHash);
+  if (versions.every(([one]) => one > record.formerScripts.until))
+    record.formerScripts = noFormerScripts;
   const inUse = new Set(versions.map(([one]) => Math.max(one, evidence.earlierUntil)));
   for (const one of record.revisions.values()) {
     // The list of changed files tells the next snapshot which files the calls keep rewriting.

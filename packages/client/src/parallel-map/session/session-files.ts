@@ -44,7 +44,7 @@ import { contextStates, type ProgramState, programState } from "../options/progr
 import { changedResults, makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { acmeFileTest } from "../rerun/acme-files.js";
 import { displayPath } from "../rerun/call-files.js";
-import { commandCodeFiles } from "../rerun/code-files.js";
+import { commandCodeFiles, withFormerScripts } from "../rerun/code-files.js";
 import { withStoredInputs } from "../rerun/config-arguments.js";
 import { isParsedFile, MapConfigs } from "../rerun/configs.js";
 import { listNearby, nearbyRoots } from "../rerun/nearby-files.js";
@@ -158,8 +158,14 @@ export class SessionFiles {
         : [...modules].flatMap((path) => readSource(path) ?? [])),
       ...planned.compared.configs.sources.filter((one) => isParsedFile(one.path)),
     ];
-    const programScripts = commandSpec(map.fn) === undefined ? [] : codeFiles.scripts;
-    const scripts = programScripts.filter((path) => !codeFiles.rewritten?.includes(path));
+    const programScripts =
+      commandSpec(map.fn) === undefined ? [] : [...codeFiles.scripts, ...(codeFiles.helpers ?? [])];
+    const isOutput = (path: string) =>
+      codeFiles.helpers?.includes(path) && files.evidence.observations.outputs.has(path);
+    const scripts = programScripts.filter(
+      (path) => !codeFiles.rewritten?.includes(path) && !isOutput(path),
+    );
+    for (const path of scripts) files.survey.hashOf(path);
     const hasCalls = pending.length > 0 || map.inputs.isLazy;
     // Compile the library here, because the nodes may have no compiler.
     const gap = hasCalls ? expectedGap(map) : undefined;
@@ -463,7 +469,10 @@ export class SessionFiles {
   }
 
   get #codeFiles() {
-    return this.#run.planned?.compared.codeFiles ?? commandCodeFiles(this.#map.fn);
+    return (
+      this.#run.planned?.compared.codeFiles ??
+      withFormerScripts(commandCodeFiles(this.#map.fn), this.record)
+    );
   }
 
   /** @param results - by position */

@@ -35,13 +35,18 @@ const formerlyForeign = new RegExp(
     "^VIRTUAL_ENV|_NUM_THREADS$|^JOB_ID$",
 );
 
-/** @returns the observations to add once a plan is accepted */
+/**
+ * @param searchedText - the code in which those releases have looked for variables
+ * @returns the observations to add once a plan is accepted
+ */
 export function adoptUnrecorded(
   { record }: { readonly record: FileRecord },
   evidence: Evidence,
+  searchedText: () => string,
 ): ObservedLine[] {
   const older = [...record.revisions.values()].filter(({ rules }) => rules === undefined);
   const hiddenMatches = older.length === 0 ? [] : globsOfHidden(evidence);
+  const text = older.length === 0 ? "" : searchedText();
   for (const one of older) {
     const { revision, settings, snapshot } = one;
     const states = [...statesOfFormerCredentials(one, evidence), ...hiddenMatches];
@@ -49,7 +54,7 @@ export function adoptUnrecorded(
     record.revisions.set(revision, {
       ...one,
       rules: currentRules,
-      settings: [...settings, ...missingSettings(one, evidence)],
+      settings: [...settings, ...missingSettings(one, evidence, text)],
       snapshot: snapshot && completed(snapshot, evidence, record.watched?.startedMs),
     });
   }
@@ -57,10 +62,17 @@ export function adoptUnrecorded(
   return last < 0 ? [] : outputLines(last, evidence);
 }
 
-function missingSettings({ settings }: RevisionRecord, evidence: Evidence): ValueDependency[] {
+function missingSettings(
+  { settings }: RevisionRecord,
+  evidence: Evidence,
+  searchedText: string,
+): ValueDependency[] {
   const known = new Set(settings.map(keyOf));
+  const isOnlyInHelper = (name: string) =>
+    evidence.helpers.size > 0 && !name.startsWith("BASH_FUNC_") && !searchedText.includes(name);
   const wasExcused = ([kind, name]: ValueDependency) =>
-    /^(?:pointer|context|image)$/.test(kind) || (kind === "variable" && formerlyForeign.test(name));
+    /^(?:pointer|context|image)$/.test(kind) ||
+    (kind === "variable" && (formerlyForeign.test(name) || isOnlyInHelper(name)));
   return evidence.settings.filter((entry) => wasExcused(entry) && !known.has(keyOf(entry)));
 }
 
