@@ -44,10 +44,14 @@ test("a call that overlapped an edit runs again, and calls wait until the edit i
 itInSoak("a run whose script stays edited stops with the reason, and fails no call", async () => {
   vi.stubEnv("ACME_EDIT_WAIT_SECONDS", "1");
   onTestFinished(() => void vi.unstubAllEnvs());
-  const edit = "echo k=20 > helper.sh";
-  const project = new Project({ "fit.sh": fit, "helper.sh": "k=10\n", "before.2": edit });
+  // The call only waits for the edit. If it made it, the script would be one of the run's outputs.
+  const wait = "until grep -q 20 helper.sh; do sleep 0.1; done";
+  const project = new Project({ "fit.sh": fit, "helper.sh": "k=10\n", "before.2": wait });
+  const failing = project.fails(...mapOf("1,2,3"));
+  await expect.poll(() => existsSync(project.path("before.2")), patient).toBe(false);
+  project.write({ "helper.sh": "k=20\n" });
   const why = /stopped because \S*helper\.sh was edited.*--update/;
-  expect(await project.fails(...mapOf("1,2,3"))).toMatch(why);
+  expect(await failing).toMatch(why);
   expect(await describeRun(project.path("out"))).toMatchObject({ failed: 0 });
   expect(await warningsOf(project)).toMatch(why);
   await project.succeeds(...mapOf("1,2,3", "--update"));
