@@ -28,7 +28,7 @@ function atPositions(entries: readonly string[], devices: readonly string[]): st
   return found.length === entries.length ? found : undefined;
 }
 
-/** Whether `CUDA_VISIBLE_DEVICES` may be meant for NVIDIA's runtime, and so names devices although ROCR's list is set. */
+/** Whether `CUDA_VISIBLE_DEVICES` may be meant for NVIDIA, and so names devices although ROCR has a list. */
 function namesDevices(env: Environment, rocr: readonly string[]): boolean {
   const cuda = devicesIn(env.CUDA_VISIBLE_DEVICES);
   if (cuda === undefined || hasOnlyAmdDriver) return false;
