@@ -68,12 +68,16 @@ static void record_way_to(const char *path) {
   syscall(SYS_close, fd);
 }
 
+static int is_file_or_folder(const struct stat *found) {
+  return S_ISREG(found->st_mode) || S_ISDIR(found->st_mode);
+}
+
 // Records a file, or a folder as an image.
 static void record_runtime_input(char kind, const char *path) {
   struct stat found;
   int fd = open_unrecorded(path, O_PATH);
   if (fd < 0) return record_if_absent(AT_FDCWD, path);
-  if (stat_at(fd, "", &found) && (S_ISREG(found.st_mode) || S_ISDIR(found.st_mode)))
+  if (stat_at(fd, "", &found) && is_file_or_folder(&found))
     record_opened(S_ISDIR(found.st_mode) ? 'B' : kind, &found, AT_FDCWD, path, fd);
   syscall(SYS_close, fd);
 }
@@ -124,7 +128,8 @@ static void take_env_file(Launch *launch, const char *path) {
   record_runtime_input('R', path);
   if (!stat_at(AT_FDCWD, path, &found) || !S_ISREG(found.st_mode)) return;
   char *text = reserve(MOST_BYTES);
-  if (text == NULL || read_text(path, text, MOST_BYTES) < 0 || strstr(text, "$(") || strchr(text, '`')) {
+  int is_read = text && read_text(path, text, MOST_BYTES) >= 0;
+  if (!is_read || strstr(text, "$(") || strchr(text, '`')) {
     launch->is_refused = 1;
     return;
   }
@@ -214,7 +219,8 @@ static void record_image(const char *image) {
 static Launch read_launch(char *const *argv) {
   Launch launch = {0};
   char *const *words = launch.action = take_options(&launch, global_options, argv + 1);
-  int is_instance = is_word(*words, "instance") && (is_word(words[1], "start") || is_word(words[1], "run"));
+  int is_instance =
+      is_word(*words, "instance") && (is_word(words[1], "start") || is_word(words[1], "run"));
   int is_observed = is_word(*words, "exec") || is_word(*words, "run");
   if (!is_observed && !is_instance && !is_word(*words, "shell") && !is_word(*words, "test"))
     return launch;

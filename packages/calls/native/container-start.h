@@ -15,7 +15,7 @@ static int has_environment_scripts(const char *image) {
   enum { SIF_MAGIC_AT = 32 };
   char magic[sizeof "SIF_MAGIC"] = {0};
   struct stat found;
-  if (!stat_at(AT_FDCWD, image, &found) || !(S_ISREG(found.st_mode) || S_ISDIR(found.st_mode))) return 0;
+  if (!stat_at(AT_FDCWD, image, &found) || !is_file_or_folder(&found)) return 0;
   int fd = open_unrecorded(image, O_RDONLY);
   if (fd < 0) return 0;
   read_at(fd, magic, sizeof magic - 1, SIF_MAGIC_AT);
@@ -107,24 +107,22 @@ static int find_logs_parent(char *path) {
   return path[0] && stat_at(AT_FDCWD, path, &found);
 }
 
-// Writes the files of a container. Returns the value for `--bind`, or NULL.
+// Writes the files of a container. Returns the option that mounts them, or NULL.
 static char *prepare_container(const char *id, const char *action) {
-  static const char SCRIPT_POINT[] = "/.singularity.d/env/zz-acme.sh";
-  char script_path[CONTAINER_PATH_BYTES], logs[PATH_MAX], *point, *points, *script, *binds;
-  int length = name_of(records_path) - records_path - 1, has_logs = find_logs_parent(logs);
+  char script_path[CONTAINER_PATH_BYTES], logs[PATH_MAX], *point, *script, *option;
+  int length = name_of(records_path) - records_path - 1;
   if (!is_bindable(records_path) || strncmp(records_path, library_path, length + 1) != 0) return NULL;
   syscall(SYS_mkdirat, AT_FDCWD, container_file(script_path, "", ""), 0700);
   container_file(script_path, id, ".sh");
-  const char *logs_point = has_logs ? "/.singularity.d/acme.logs" : "";
   if (asprintf(&point, "%s%s", CONTAINER_FOLDER, id) < 0 ||
-      asprintf(&points, "%s,%s%s%s", point, SCRIPT_POINT, has_logs ? "," : "", logs_point) < 0 ||
-      asprintf(&script, "%s\n__acme_enter '%s/%s' '%s/%s' '%s' %s \"${1:-}\"\n", CONTAINER_ENTRY, point,
-               name_of(library_path), point, name_of(records_path), points, action) < 0 ||
-      asprintf(&binds, "--bind=%.*s:%s,%s:%s%s%s%s%s", length, records_path, point, script_path,
-               SCRIPT_POINT, has_logs ? "," : "", has_logs ? logs : "", has_logs ? ":" : "",
-               logs_point) < 0)
+      asprintf(&script, "%s\n__acme_enter '%s/%s' '%s/%s' %s \"${1:-}\"\n", CONTAINER_ENTRY, point,
+               name_of(library_path), point, name_of(records_path), action) < 0 ||
+      asprintf(&option, "--bind=%.*s:%s,%s:/.singularity.d/env/zz-acme.sh", length, records_path,
+               point, script_path) < 0 ||
+      (find_logs_parent(logs) &&
+       asprintf(&option, "%s,%s:/.singularity.d/acme.logs", option, logs) < 0))
     return NULL;
-  return store_host_mounts(id) && write_new_file(script_path, script, strlen(script)) ? binds : NULL;
+  return store_host_mounts(id) && write_new_file(script_path, script, strlen(script)) ? option : NULL;
 }
 
 // Records a start of the runtime. Returns an option to put after `launch->action`, or NULL.
@@ -181,7 +179,7 @@ __attribute__((constructor)) static void restart_runtime(int count, char **argv)
 }
 
 // Answers `container-entry.sh`, and ends the probe.
-static void answer_probe(const char *program) {
+static __attribute__((noinline)) void answer_probe(const char *program) {
   const char *gap = command_gap(program, environ);
   if (gap && gap[0]) record_gap(gap, program);
   if (gap == NULL && is_recording()) syscall(SYS_write, 1, "observable", strlen("observable"));

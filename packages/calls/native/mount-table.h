@@ -187,7 +187,7 @@ static const char *map_mount_table(const char *id) {
 }
 
 // Prepares a process in a container. `is_probe` is set for the one that `container-entry.sh` starts.
-static void start_in_container(int is_probe) {
+static __attribute__((noinline)) void start_in_container(int is_probe) {
   char id[64] = {0};
   const char *start = records_path + strlen(CONTAINER_FOLDER);
   if (strcspn(start, "/") < sizeof id) memcpy(id, start, strcspn(start, "/"));

@@ -24,13 +24,13 @@ function mountInfo(lines: readonly string[]): string {
 const host = [
   "1 0 8:1 / / ext4",
   "2 1 0:40 / /gpfs gpfs",
-  "3 1 0:40 /home /home gpfs",
+  "3 1 0:40 /users /users gpfs",
   "4 1 0:41 / /nfs/a nfs4 server:/export/a",
   "5 1 0:41 / /nfs/b nfs4 server:/export/b",
 ];
 const inner = [
   "10 9 0:50 / / overlay",
-  "11 10 0:40 /home/me/bids @/data gpfs",
+  "11 10 0:40 /users/lab/bids @/data gpfs",
   "12 11 8:1 /srv/my\\040atlas @/data/atlas ext4",
   "13 10 0:41 / @/lab nfs4 server:/export/b/lab",
   "14 10 0:51 / @/scratch tmpfs",
@@ -70,7 +70,7 @@ describe("a record from a container", () => {
   afterAll(() => rmSync(root, { recursive: true, force: true }));
 
   it.each([
-    ["in a bind", "N @/data/x", ["N /home/me/bids/x"]],
+    ["in a bind", "N @/data/x", ["N /users/lab/bids/x"]],
     ["in a bind within it", "N @/data/atlas/x", ["N /srv/my atlas/x"]],
     ["on NFS", "N @/lab/x", ["N /nfs/b/lab/x"]],
     ["where a mount hides another", "N @/work/old/x", ["N /work/old/x"]],
@@ -79,25 +79,25 @@ describe("a record from a container", () => {
     ["in the container's memory", "W @/scratch/x", []],
     ["on an unknown mount", "N @/remote/x", ["G mount @/remote"]],
     ["above a mount", "N @/data/../lab/x", ["N /nfs/b/lab/x"]],
-    ["through the image's link", "N @/alias/x", ["N /home/me/bids/x"]],
+    ["through the image's link", "N @/alias/x", ["N /users/lab/bids/x"]],
     [
       "through a link that works on the host",
       "R @/data/near @/data/scan",
-      ["R /home/me/bids/near /home/me/bids/scan"],
+      ["R /users/lab/bids/near /users/lab/bids/scan"],
     ],
     [
       "through a link that does not",
       "R @/data/far @/lab/scan",
-      ["K /home/me/bids/far @/lab/scan", "R /nfs/b/lab/scan /nfs/b/lab/scan"],
+      ["K /users/lab/bids/far @/lab/scan", "R /nfs/b/lab/scan /nfs/b/lab/scan"],
     ],
-    ["of a removed link", "D @/data/far", ["D /home/me/bids/far"]],
+    ["of a removed link", "D @/data/far", ["D /users/lab/bids/far"]],
     ["of a move", "M @/lab/new @/lab/old", ["M /nfs/b/lab/new /nfs/b/lab/old"]],
     ["of a pattern", "P @/lab/sub-*/x", ["P /nfs/b/lab/sub-*/x /nfs/b/lab"]],
     ["of a pattern that leads into mounts", "P @/l*/x", ["G pattern translate"]],
   ])("%s", (_, record, expected) => expect(translated(record)).toEqual(expected));
 
   it("has the name that the folder has from the working directory", () => {
-    expect(translated("N @/data/x", "/gpfs/home/me")).toEqual(["N /gpfs/home/me/bids/x"]);
+    expect(translated("N @/data/x", "/gpfs/users/lab")).toEqual(["N /gpfs/users/lab/bids/x"]);
   });
 });
 
