@@ -52,7 +52,9 @@ class Study {
 
   /** When each call of the run in `out` has ended, by its number. */
   ends(): Map<number, number> {
-    const lines = this.acme.lines("out/.acme/manifest.ndjson").map((line) => JSON.parse(line || "{}"));
+    const lines = this.acme
+      .lines("out/.acme/manifest.ndjson")
+      .map((line) => JSON.parse(line || "{}"));
     return new Map(lines.flatMap(({ i, t }) => (i === undefined ? [] : [[i, t]])));
   }
 }
@@ -102,7 +104,7 @@ async function expectUpdates(study: Study, one: Case): Promise<void> {
   await expectOutputs("10 50 30");
 
   await one.build(20);
-  expect((await acme.run("results", "out")).stdout).toMatch(one.image);
+  expect((await acme.run("results", "out")).stderr).toMatch(one.image);
   await expectStop(one.image);
   expect(await computed("--update")).toEqual([0, 1, 2]);
   await expectOutputs("20 100 60");
