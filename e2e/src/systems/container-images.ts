@@ -16,6 +16,7 @@ export const apptainerEnvironment = {
   APPTAINER_SILENT: "1",
 };
 
+export const podmanImage = "localhost/lab:latest";
 export const podman = `${tools}/podman/bin/podman`;
 
 const scale = `#include <stdio.h>
@@ -84,11 +85,11 @@ export async function buildImage(path: string, flavour: Flavour, factor: number)
   await execa("apptainer", words, { env: apptainerEnvironment });
 }
 
-/** Returns the variables with which Podman keeps everything in this folder, and needs neither network nor cgroups. */
+/** Returns the variables with which Podman keeps everything in this folder, and needs no network. */
 export function privatePodman(folder: string): Record<string, string> {
   const files = {
     "storage.conf": `[storage]\ndriver = "vfs"\ngraphroot = "${folder}/store"\nrunroot = "${folder}/run"`,
-    "containers.conf": `[containers]\nnetns = "none"\ncgroups = "disabled"\ndefault_ulimits = []
+    "containers.conf": `[containers]\nnetns = "none"\ndefault_ulimits = []
 [network]\nnetwork_config_dir = "${folder}/networks"
 [engine]\ncgroup_manager = "cgroupfs"\nevents_logger = "none"\nlock_type = "file"\ntmp_dir = "${folder}/tmp"
 helper_binaries_dir = ["${tools}/podman/lib/podman"]\nconmon_path = ["${tools}/podman/bin/conmon"]\nruntime = "${tools}/podman/bin/runc"`,
@@ -102,9 +103,9 @@ helper_binaries_dir = ["${tools}/podman/lib/podman"]\nconmon_path = ["${tools}/p
   };
 }
 
-export async function importImage(folder: string, tag: string, factor: number): Promise<void> {
+export async function importImage(folder: string, flavour: Flavour, factor: number): Promise<void> {
   const [env, archive] = [privatePodman(folder), join(folder, "root.tar")];
-  await execa("tar", ["-cf", archive, "-C", rootWith("new-glibc", factor), "."]);
+  await execa("tar", ["-cf", archive, "-C", rootWith(flavour, factor), "."]);
   const policy = `--signature-policy=${folder}/policy.json`;
-  await execa(podman, ["import", policy, archive, tag], { env });
+  await execa(podman, ["import", policy, archive, podmanImage], { env });
 }

@@ -1,6 +1,6 @@
 // Commands, array scripts and Python functions in real containers give the outputs that they give without acme. A
 // repeat and new notes cost nothing, a corrected input costs its call, and a rebuilt image costs all.
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { execa } from "execa";
@@ -14,6 +14,7 @@ import {
   type Flavour,
   importImage,
   podman,
+  podmanImage,
   privatePodman,
   setUpContainers,
 } from "./container-images.js";
@@ -175,22 +176,28 @@ it("a script on the PATH, with a sandbox folder in an installation", async () =>
   });
 });
 
-it("a Python function behind a wrapper", async () => {
-  const study = new Study();
-  const start = `apptainer exec -B ${repository},${study.root} -B ${study.root}/bids:/data ../images/lab.sif`;
+function pythonCase(study: Study, start: string) {
   study.write("python", `#!/bin/sh\nexec ${start} python3 "$@"\n`);
   study.write(
     "analysis.py",
     `def fit(n):
     return int(open(f"/data/sub-{n}/volume.txt").read()) * int(open("/opt/lab/factor").read())\n`,
   );
-  await expectUpdates(study, {
+  const loop = "import analysis\nfor n in 1, 2, 3: print(analysis.fit(n))";
+  return {
     words: ["map", "analysis.py#fit", "--python", "./python", ...locally],
+    outputs: () => study.values(),
+    plain: () => study.shell(`./python -Bc '${loop}'`),
+  };
+}
+
+it("a Python function behind a wrapper", async () => {
+  const study = new Study();
+  const binds = `${repository},${study.root},${study.root}/bids:/data`;
+  await expectUpdates(study, {
+    ...pythonCase(study, `apptainer exec -B ${binds} ../images/lab.sif`),
     ...{ isObserved: true, image: /the image \S*lab\.sif changed/ },
     build: (factor) => buildImage(`${study.root}/images/lab.sif`, "python", factor),
-    outputs: () => study.values(),
-    plain: () =>
-      study.shell("./python -Bc 'import analysis\nfor n in 1, 2, 3: print(analysis.fit(n))'"),
   });
 });
 
@@ -215,18 +222,38 @@ it("acme itself in an image that it cannot see", async () => {
   expect(await study.values()).toBe("20\n40\n60");
 });
 
-it("a command in Podman, whose tag leads to another image", async () => {
-  const store = mkdtempSync(join(tmpdir(), "acme-podman-"));
-  onTestFinished(() => rmSync(store, { recursive: true, force: true }));
-  const study = new Study(tmpdir(), privatePodman(store));
-  const line = `${podman} run --rm --pull never -v ${study.root}/bids:/data localhost/lab:latest`;
-  await expectUpdates(study, {
-    ...commandCase(study, `${line} scale /data/sub-{0}/volume.txt`),
-    ...{ isObserved: false, image: /the image localhost\/lab:latest of \S*podman changed/ },
-    build: (factor) => importImage(store, "localhost/lab:latest", factor),
+describe("in Podman", () => {
+  function podmanStudy(flavour: Flavour) {
+    const store = mkdtempSync(join(tmpdir(), "acme-podman-"));
+    onTestFinished(() => rmSync(store, { recursive: true, force: true }));
+    const study = new Study(tmpdir(), privatePodman(store));
+    const common = {
+      ...{ isObserved: false, image: /the image localhost\/lab:latest of \S*podman changed/ },
+      build: (factor: number) => importImage(store, flavour, factor),
+    };
+    const start = `${podman} run --rm --pull never -v ${study.root}/bids:/data`;
+    return { study, common, start };
+  }
+
+  it("a command, also on a machine that lacks the image", async () => {
+    const { study, common, start } = podmanStudy("new-glibc");
+    const line = `${start} ${podmanImage} scale /data/sub-{0}/volume.txt`;
+    await expectUpdates(study, { ...common, ...commandCase(study, line) });
+    await study.shell(`${podman} untag ${podmanImage}`);
+    const { exitCode, stderr } = await study.acme.run("resume", "out", "--local");
+    expect(exitCode, stderr).toBe(0);
   });
-  const settings = readFileSync(join(store, "storage.conf"), "utf8");
-  writeFileSync(join(store, "storage.conf"), settings.replace("/store", "/empty-store"));
-  const { exitCode, stderr } = await study.acme.run("resume", "out", "--local");
-  expect(exitCode, stderr).toBe(0);
+
+  it("a Python function", async () => {
+    const { study, common, start } = podmanStudy("python");
+    const mounts = [repository, study.root].map((one) => `-v ${one}:${one}`).join(" ");
+    const line = `${start} -i ${mounts} -w "$PWD" ${podmanImage}`;
+    const one = { ...common, ...pythonCase(study, line) };
+    await one.build(10);
+    await study.acme.run(...one.words);
+    await one.build(20);
+    expect((await study.acme.run(...one.words)).stderr).toMatch(one.image);
+    await study.acme.run(...one.words, "--update");
+    expect([await one.outputs(), await one.plain()]).toEqual(Array(2).fill("20\n40\n60"));
+  });
 });

@@ -4,8 +4,10 @@
 import { execFileSync } from "node:child_process";
 import { basename } from "node:path";
 import { statOf } from "@acme/runs/write";
+import { isSameFile } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { imageLimits } from "../limits.js";
+import { findProgram } from "./software.js";
 
 const reference = /^[a-z\d][\w.:/@-]*$/;
 const commonFlags = /^(?:-[dit]+|--(?:rm|init|interactive|tty|detach|privileged|read-only))$/;
@@ -38,7 +40,8 @@ const isTrusted = (path: string): boolean =>
 export function askEngine(name: string): { id: string; createdMs: number } | undefined {
   const [, image = "", program = "", root] = /^(\S+) of (\/.*?)(?: in (\/.*))?$/.exec(name) ?? [];
   if (!reference.test(image) || !/^(?:docker|podman)$/.test(basename(program))) return undefined;
-  if (![program, root ?? program].every(isTrusted)) return undefined;
+  const isOnPath = isSameFile(program, findProgram(basename(program), process.env.PATH ?? "") ?? "");
+  if (!(isOnPath || isTrusted(program)) || (root !== undefined && !isTrusted(root))) return undefined;
   const args = [...(root ? ["--root", root] : []), "image", "inspect", image];
   const { LD_PRELOAD: _, ...env } = process.env;
   return orElse(() => {

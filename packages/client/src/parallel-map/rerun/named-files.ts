@@ -122,8 +122,11 @@ export class NamedFiles {
     const files = namedGroups.flatMap(({ kind, files: paths }) => (kind === "named" ? paths : []));
     const { mentioned = [] } = code;
     for (const path of mentioned) survey.lookAt(path);
+    // What a command names is hashed whole, but its calls identify an image far more cheaply.
+    const images = code.data.filter((path) => path.endsWith(".sif"));
+    for (const path of images) survey.lookAt(path);
     const groups: FileGroup[] = [
-      { kind: "code", files: code.data.filter((path) => survey.lookAtNamed(path)) },
+      { kind: "code", files: code.data.filter((path) => images.includes(path) || survey.lookAtNamed(path)) },
       { kind: "named", files },
       { kind: "mentioned", files: mentioned },
     ];
