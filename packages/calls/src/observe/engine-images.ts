@@ -40,8 +40,12 @@ const isTrusted = (path: string): boolean =>
 export function askEngine(name: string): { id: string; createdMs: number } | undefined {
   const [, image = "", program = "", root] = /^(\S+) of (\/.*?)(?: in (\/.*))?$/.exec(name) ?? [];
   if (!reference.test(image) || !/^(?:docker|podman)$/.test(basename(program))) return undefined;
-  const isOnPath = isSameFile(program, findProgram(basename(program), process.env.PATH ?? "") ?? "");
-  if (!(isOnPath || isTrusted(program)) || (root !== undefined && !isTrusted(root))) return undefined;
+  const isOnPath = isSameFile(
+    program,
+    findProgram(basename(program), process.env.PATH ?? "") ?? "",
+  );
+  if (!(isOnPath || isTrusted(program)) || (root !== undefined && !isTrusted(root)))
+    return undefined;
   const args = [...(root ? ["--root", root] : []), "image", "inspect", image];
   const { LD_PRELOAD: _, ...env } = process.env;
   return orElse(() => {

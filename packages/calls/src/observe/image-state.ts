@@ -11,7 +11,7 @@ import { ImageFiles, shortHash } from "./image-files.js";
 
 const identityIn = (state: string | undefined) => state?.split(" ", 1)[0];
 
-/** The host's path of the image in which this process runs, and a hash of its labels, which have the time of its build. */
+/** The image in which this process runs: its path on the host, and a hash of the labels that date its build. */
 export function surroundingImage(): { path: string; labels: string } | undefined {
   const path = process.env.APPTAINER_CONTAINER ?? process.env.SINGULARITY_CONTAINER;
   // A job inherits the variable from a container that has submitted it.

@@ -229,7 +229,7 @@ export class UserFiles {
     return this.#run.lookedMs;
   }
 
-  /** Whether a later plan will find a file, whoever owns it. It does not on a node's own disk, or among temporary ones. */
+  /** Whether a later plan will find a file. It does not on a node's own disk, or among temporary files. */
   isLasting(path: string): boolean {
     const isPassing =
       this.#placeOf(path) === "unrelated" && !this.#isToolsFolder(join(dirname(path), "/"));

@@ -126,7 +126,10 @@ export class NamedFiles {
     const images = code.data.filter((path) => path.endsWith(".sif"));
     for (const path of images) survey.lookAt(path);
     const groups: FileGroup[] = [
-      { kind: "code", files: code.data.filter((path) => images.includes(path) || survey.lookAtNamed(path)) },
+      {
+        kind: "code",
+        files: code.data.filter((path) => images.includes(path) || survey.lookAtNamed(path)),
+      },
       { kind: "named", files },
       { kind: "mentioned", files: mentioned },
     ];
