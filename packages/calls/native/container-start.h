@@ -24,23 +24,10 @@ static int has_environment_scripts(const char *image) {
   return has_scripts;
 }
 
-static __attribute__((noinline)) void record_docker_words(const char *path, char *const *words) {
-  Record record;
-  begin(&record, 'E', NULL);
-  add_path(&record, AT_FDCWD, path);
-  for (const char *separator = ""; *words; words++, separator = "\n") {
-    if (record.length + strlen(*words) + 2 > sizeof record.bytes) break;
-    add(&record, separator, strlen(separator));
-    add(&record, *words, strlen(*words));
-  }
-  add(&record, "", 1);
-  append(&record);
-}
-
 // Images count also if their runtime does not get the library, as in `mpirun apptainer exec a.sif`.
 static void record_unobserved_images(const char *path, char *const *argv) {
   if (is_named(name_of(path), "docker") || is_named(name_of(path), "podman"))
-    record_docker_words(path, argv + 1);
+    record_engine_images(path, argv + 1);
   int follows_runtime = is_container_runtime(path);
   for (char *const *word = argv + 1; *word; word++) {
     if (follows_runtime && has_environment_scripts(*word)) record_runtime_input('B', *word);

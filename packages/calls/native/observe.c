@@ -30,7 +30,7 @@
 //   G r   is the name of a program that is not wholly observed, for the lower-case reason r.
 //         For the reason `container`, it is an image, and the second string the container's id.
 //         The reason `entered` closes the gap of that id: a program in the container is observed
-//   E     executed, and is Docker or Podman            a line for each argument, as far as they fit
+//   E     executed, and is Docker or Podman            lines with what may be its image, and its store
 //
 // A pattern has the syntax of fnmatch: *, ?, [..] and [!..], and ** as a component for any depth.
 //
@@ -111,6 +111,7 @@ static void start(void);
 #include "modules.h"
 #include "spawn-actions.h"
 #include "container-options.h"
+#include "engine-start.h"
 #include "container-start.h"
 #include "executing.h"
 

@@ -2,7 +2,7 @@
 // `workersImage` adds the one in which the worker itself runs.
 import type { Stats } from "node:fs";
 import { type Dependency, statOf } from "@acme/runs/write";
-import { askEngine, engineImages } from "./engine-images.js";
+import { askEngine, engineImage } from "./engine-images.js";
 import { ImageFiles, sifHeader } from "./image-files.js";
 import { stateOf, surroundingImage } from "./image-state.js";
 import { normalizePath } from "./path-uses.js";
@@ -48,9 +48,10 @@ export class CallImages {
   /** The paths of the images with and without links, and with a final slash. */
   readonly #prefixes = new Set<string>();
 
-  add({ kind, path, otherPath, stats }: FileRecord): void {
-    if (kind === "E")
-      for (const name of engineImages(path, otherPath.split("\n"))) this.#ofEngines.add(name);
+  add(record: FileRecord): void {
+    const { kind, path, otherPath, stats } = record;
+    const ofEngine = kind === "E" && engineImage(record);
+    if (ofEngine) this.#ofEngines.add(ofEngine);
     // Scripts copy an image to the node's own disk, and start the copy.
     if (kind !== "B" && !(kind === "R" && /\.(?:sif|simg)$/.test(path) && sifHeader(path))) return;
     const name = normalizePath(path);

@@ -1,5 +1,5 @@
-// Docker and Podman keep their images in a store of their own, where a tag leads to an id. `engineImages` finds the
-// images that a command line of theirs runs, and `askEngine` asks for the id. Such an image is named like
+// Docker and Podman keep their images in a store of their own, where a tag leads to an id. `engineImage` names an
+// image that a call may have run, and `askEngine` asks for the id. Such an image is named like
 // `lab/tools:2 of /usr/bin/podman`, followed by ` in FOLDER` if the command chooses the store.
 import { execFileSync } from "node:child_process";
 import { basename } from "node:path";
@@ -7,29 +7,16 @@ import { statOf } from "@acme/runs/write";
 import { isSameFile } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { imageLimits } from "../limits.js";
+import type { FileRecord } from "./record-file.js";
 import { findProgram } from "./software.js";
 
 const reference = /^[a-z\d][\w.:/@-]*$/;
-const commonFlags = /^(?:-[dit]+|--(?:rm|init|interactive|tty|detach|privileged|read-only))$/;
-const otherServer = /^(?:-[Hcr]|--(?:host|context|url|connection|remote))(?:=|$)/;
 
-/**
- * Returns the names of the words that may be the image. That is the first word after the options, but only the engine
- * knows which of its options take a value. So there may be several, of which usually just one has an id.
- */
-export function engineImages(program: string, args: readonly string[]): string[] {
-  const start = args.findIndex((word) => word === "run" || word === "create");
-  const globals = args.slice(0, start);
-  if (start < 0 || globals.some((word) => otherServer.test(word) || word === "compose")) return [];
-  const root = /^--root[=\n](\/.*)/m.exec(globals.join("\n"))?.[1];
-  const names: string[] = [];
-  let mayBeValue = false;
-  for (const word of args.slice(start + 1)) {
-    if (reference.test(word)) names.push(`${word} of ${program}${root ? ` in ${root}` : ""}`);
-    if (!word.startsWith("-") && !mayBeValue) break;
-    mayBeValue = word.startsWith("-") && !word.includes("=") && !commonFlags.test(word);
-  }
-  return names;
+/** Returns the name of the image in a record of the kind `E`, unless its word cannot be one. */
+export function engineImage({ path, otherPath }: FileRecord): string | undefined {
+  const [word = "", store = ""] = otherPath.split("\n");
+  if (!reference.test(word)) return undefined;
+  return `${word} of ${path}${store.startsWith("/") ? ` in ${store}` : ""}`;
 }
 
 /** A name may come from another user's run, which must not choose a program or a store for us. */

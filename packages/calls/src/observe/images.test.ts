@@ -1,13 +1,24 @@
 // Which changes make an image another version, and which words of Docker and Podman name one. The files are real.
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, realpathSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  mkdtempSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { SeenFolders } from "./current-state.js";
-import { engineImages } from "./engine-images.js";
+import { engineImage } from "./engine-images.js";
 import { fileActivity } from "./file-activity.js";
+import { needsCompiler } from "./fixtures/needs-compiler.js";
 import { imageState } from "./image-state.js";
+import { ObservedStart } from "./observed-start.js";
+import { parseRecords } from "./record-file.js";
 import { UserFiles } from "./user-files.js";
 
 /** Writes a sparse SIF file of 10 GB with one partition, whose file system is squashfs (1) or ext3 (2). */
@@ -86,13 +97,27 @@ it("an image stands for its files, and has no version if it has changed during t
   );
 });
 
-it.each([
-  ["run --rm -it lab/fit:2 python a.py", ["lab/fit:2 of /bin/podman"]],
-  ["container run -v /a:/b -e A=1 --user=1 fit sh", ["fit of /bin/podman"]],
-  ["run --entrypoint sh fit a", ["sh of /bin/podman", "fit of /bin/podman"]],
-  ["--root /store run fit", ["fit of /bin/podman in /store"]],
+it.for<[string, string[]]>([
+  ["run --rm -it lab/fit:2 python a.py", ["lab/fit:2 of podman"]],
+  ["container run -v /a:/b -e A=secret --env=B=secret fit sh", ["fit of podman"]],
+  ["run --rm fit --token secret", ["fit of podman"]],
+  ["run --entrypoint sh fit a", ["sh of podman", "fit of podman"]],
+  ["--root /store run fit", ["fit of podman in /store"]],
+  ["--root=/store create fit", ["fit of podman in /store"]],
   ["--url ssh://other run fit", []],
-  ["pull fit", []],
-])("podman %s may start %j", (line, names) => {
-  expect(engineImages("/bin/podman", line.split(" "))).toEqual(names);
+  ["login -p secret", []],
+  ["run", []],
+])("podman %s may start %j, and no secret is recorded", ([line, names], context) => {
+  needsCompiler(context);
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), "acme-engine-")));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  copyFileSync("/bin/true", join(folder, "podman"));
+  const observed = new ObservedStart({ program: "/bin/sh", folder, env: {} }, true);
+  execFileSync("/bin/sh", ["-c", `${folder}/podman ${line}`], { env: observed.variables });
+  const { text } = observed.close();
+  const found = [...parseRecords(text)].flatMap(
+    (one) => (one.kind === "E" && engineImage(one)) || [],
+  );
+  expect([...new Set(found)].map((one) => one.replace(`${folder}/`, ""))).toEqual(names);
+  expect(text).not.toContain("secret");
 });

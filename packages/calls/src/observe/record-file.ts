@@ -43,7 +43,7 @@ type RecordKind =
   | "V" // an environment variable that was read
   | "I" // used as installed software
   | "O" // a part of another run that was read
-  | "E" // Docker or Podman, with a line of `otherPath` for each argument
+  | "E" // Docker or Podman, with a word that may be its image, and its store, as the lines of `otherPath`
   | "H" // a mark in an overwrite log
   | "G"; // a gap: something that is not fully observed
 
