@@ -51,7 +51,8 @@ class AddedFolders(InNotebook):
         )
         self.assertEqual(self.results(), [(1, 3, False)])
         install("first", solver="K = 10")
-        self.assertEqual(self.map().plan()["kept"], 1)
+        [doubt] = self.map().plan()["doubtful"]
+        self.assertEqual(doubt["reason"], "first/site-packages/solver has another version")
 
     def test_an_appended_folder_of_modules_does_not_hide_a_package(self) -> None:
         os.mkdir("scripts")
