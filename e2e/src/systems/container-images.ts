@@ -92,7 +92,9 @@ export function privatePodman(folder: string): Record<string, string> {
     "containers.conf": `[containers]\nnetns = "none"\ndefault_ulimits = []
 [network]\nnetwork_config_dir = "${folder}/networks"
 [engine]\ncgroup_manager = "cgroupfs"\nevents_logger = "none"\nlock_type = "file"\ntmp_dir = "${folder}/tmp"
-helper_binaries_dir = ["${tools}/podman/lib/podman"]\nconmon_path = ["${tools}/podman/bin/conmon"]\nruntime = "${tools}/podman/bin/runc"`,
+helper_binaries_dir = ["${tools}/podman/lib/podman"]
+conmon_path = ["${tools}/podman/bin/conmon"]
+runtime = "${tools}/podman/bin/runc"`,
     "policy.json": JSON.stringify({ default: [{ type: "insecureAcceptAnything" }] }),
   };
   mkdirSync(folder, { recursive: true });

@@ -69,8 +69,11 @@ export function readScriptText(path: string): string {
   return isSmall ? orElse(() => readFileSync(path, "utf8"), "") : "";
 }
 
+/** A SIF image is no script, although it starts like one so that it can be executed. */
 const firstLine = (path: string): string =>
-  readStart(path, scriptLimits.firstLineBytes).toString("latin1").replace(/\n.*/s, "");
+  path.endsWith(".sif")
+    ? ""
+    : readStart(path, scriptLimits.firstLineBytes).toString("latin1").replace(/\n.*/s, "");
 
 /** @param fallback - the language if neither the extension nor a shebang tells it */
 export function readScript(path: string, fallback?: LanguageName): ScriptText {
@@ -94,8 +97,7 @@ export const bareNamesOf = (language: LanguageName | undefined): Language["bare"
 export const hasScriptExtension = (name: string): boolean =>
   /\.(?:r|[rq]md|py|(?:ba|z|k)?sh|m|jl|p[lm]|rb|[cm]?[jt]s|awk|a?do|sas|stan|lua|tcl)$/i.test(name);
 
-/** A SIF image starts like a script, so that it can be executed. */
 export const isScript = (path: string): boolean =>
-  hasScriptExtension(path) || /^#!(?!.*run-singularity)/.test(firstLine(path));
+  hasScriptExtension(path) || firstLine(path).startsWith("#!");
 
 export const isProgram = (path: string): boolean => firstLine(path).startsWith("\x7fELF");
