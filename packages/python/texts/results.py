@@ -67,10 +67,13 @@ def _numpy():
         if getattr(importlib.util.find_spec("numpy"), "origin", None) is None:
             return None
         import numpy
-
-        return numpy
     except ImportError:
         return None
+    if hasattr(numpy, "ndarray"):
+        return numpy
+    # Any folder of that name can be imported, such as the one with Debian's headers of NumPy.
+    del sys.modules["numpy"]
+    return None
 
 
 def _is_scalar(value):
