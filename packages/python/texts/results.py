@@ -6,7 +6,6 @@
 import collections
 import datetime
 import functools
-import importlib.util
 import sys
 
 _plain = {type(None), bool, int, float, str, bytes, bytearray, memoryview}
@@ -63,9 +62,6 @@ def _output(value):
 @functools.lru_cache
 def _numpy():
     try:
-        # A folder that an uninstalled NumPy has left behind would be imported as an empty package.
-        if getattr(importlib.util.find_spec("numpy"), "origin", None) is None:
-            return None
         import numpy
     except ImportError:
         return None
