@@ -150,6 +150,8 @@ export const resultLimits = Object.freeze({
 
 /** Limits for detecting which of the files that calls depend on have changed. */
 export const rerunLimits = Object.freeze({
+  /** How many folders of a new subfolder are searched for files like those that a call has read beside it. */
+  searchedSubfolders: 10_000,
   /** The most bytes that the client hashes itself, per file and in total. Workers hash the rest. */
   hashedFileBytes: 64 * MiB,
   hashedHereBytes: 1024 * MiB,

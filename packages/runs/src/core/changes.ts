@@ -6,6 +6,7 @@
 // is already decided. The first two return undefined if the difference does not matter.
 
 import { isIncidental, isLog, isNote, isProjectText } from "@acme/runtime/exemptions";
+import { rerunLimits } from "../limits.js";
 import {
   type FileGroup,
   isFileDependency,
@@ -225,6 +226,11 @@ function listingChange(difference: Difference, call: CallFacts, run: RunFacts): 
   const areNotesData =
     notes.some((path) => reads.has(path)) ||
     2 * notes.filter((path) => !isProjectText(path)).length > oldPaths.length;
+  // `cp -r` and `tar` read whatever there is. A folder with just one type cannot show that.
+  const mayReadAnyType = readFamilies.size > 1 && oldPaths.every((path) => reads.has(path));
+  // `find` cannot be told from `ls` in a folder without subfolders.
+  const mayBeEntered = (path: string) =>
+    kindOf(path) === "/" && !counts.has("/") && holdsFamily(path, readFamilies, run);
   const verdictFor = (path: string) => {
     const kind = kindOf(path);
     const readCount = readCounts.get(kind);
@@ -236,7 +242,8 @@ function listingChange(difference: Difference, call: CallFacts, run: RunFacts): 
       const isAside = kind === acmesKind || isIncidental(path);
       // A walk through the project also lists the folders of runs, which mostly hold acme's files.
       const isLikeMost = isMostCommon(kind, counts) && !run.isAcmes(`${folder}/`);
-      if (readCounts.size > 0 || (isAside && !isLikeMost)) return undefined;
+      if (isAside && (readCounts.size > 0 || !isLikeMost)) return undefined;
+      if (readCounts.size > 0 && !mayReadAnyType && !mayBeEntered(path)) return undefined;
     }
     // The user has passed this folder as an argument, so its files are certainly input.
     return call.groups.some((group) => isBelow(group, folder)) ? "outdated" : "doubtful";
@@ -248,6 +255,21 @@ function listingChange(difference: Difference, call: CallFacts, run: RunFacts): 
     return namesChange(verdict, { added: first(added), removed: first(removed) }, run);
   };
   return withVerdict("outdated") ?? withVerdict("doubtful");
+}
+
+/** Whether a file of one of these families is below a folder, or may be because there is too much to search. */
+function holdsFamily(top: string, families: ReadonlySet<string>, run: RunFacts): boolean {
+  const folders = [top];
+  for (const folder of folders) {
+    if (folders.length > rerunLimits.searchedSubfolders) return true;
+    for (const name of run.today.names(folder.slice(0, -1))) {
+      const path = folder + name;
+      if (run.isAcmes(path) || run.outputs.get(path) || isNote(path)) continue;
+      if (name.endsWith("/")) folders.push(path);
+      else if (families.has(familyOf(typeOf(name)))) return true;
+    }
+  }
+  return false;
 }
 
 /** Figures and documents are data in a folder that mostly holds such files. */

@@ -54,6 +54,20 @@ describe("a listed folder", () => {
   });
 
   test.each([
+    ["1.nii", "one/ses-2/anat/2.nii", "doubtful: one/ses-2/ is new"],
+    ["1.nii", "one/tables/2.csv", "current"],
+    ["1.nii", "one/2.json", "current"],
+    ["1.nii 1.json", "one/2.bval", "doubtful: one/2.bval is new"],
+    ["1.nii 1.json", "one/notes.md, one/plot.png", "current"],
+  ])("that holds only %s, which the call has read, after %s", (names, edits, verdict) => {
+    const paths = names.split(" ").map((name) => `one/${name}`);
+    const run = runWithoutNames(["a"], paths.join(", "));
+    run.run(() => ({ used: run.seen(["listing one", ...paths].join(", file ")) }));
+    run.edit(edits);
+    expect(run.verdicts()[0]?.replace(" 0:", ":") ?? "current").toBe(verdict);
+  });
+
+  test.each([
     ["listing scans", "doubtful: scans/3.png is new"],
     ["listing scans, file scans/1.png, file scans/2.png", "outdated: scans/3.png is new"],
   ])("whose data are images: %s", (entries, verdict) => {
