@@ -48,10 +48,10 @@ __acme_probe() {
   folders=$folders${SING_USER_DEFINED_APPEND_PATH:+:$SING_USER_DEFINED_APPEND_PATH}
   program=$(__acme_program "$3" "$4")
   PATH=${SING_USER_DEFINED_PATH:-$folders} LD_PRELOAD=$1 ACME_FILE_RECORDS=$2 \
-    ACME_CHECK_PROGRAM=$program /bin/sh -c :
+    ACME_CHECK_PROGRAM=$program ACME_CHECK_FOLDER=$5 /bin/sh -c :
 }
 
-# The arguments are the library, the record file, the action and its first argument.
+# The arguments are the library, the record file, the action, its first argument, and the working folder.
 __acme_enter() {
   # A container within this one would inherit our mounts.
   for __acme_name in APPTAINER_BIND SINGULARITY_BIND; do
@@ -62,7 +62,7 @@ __acme_enter() {
   # The second is for an image without libdl; see `observer-library.ts`.
   for __acme_name in "$1" "$1.without-libdl"; do
     __acme_new=${__acme_old:+$__acme_old:}$__acme_name
-    case $({ __acme_probe "$__acme_new" "$2" "$3" "$4" || :; } 2>&1) in *observable)
+    case $({ __acme_probe "$__acme_new" "$2" "$3" "$4" "$5" || :; } 2>&1) in *observable)
       export LD_PRELOAD="$__acme_new" ACME_FILE_RECORDS="$2"
       break
       ;;

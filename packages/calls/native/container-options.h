@@ -5,9 +5,11 @@ typedef enum {
   HAS_VALUE,  // Matters only because its value is not the image.
   BINDS,
   MOUNT,
+  ENV_VALUES,
   ENV_FILES,
   OVERLAYS,
   CONFIG,
+  WORKING_FOLDER,
   REFUSED_VALUE,
   REFUSED_FLAG,
 } OptionRole;
@@ -25,6 +27,9 @@ static const ContainerOption action_options[] = {
     {"home", 'H', BINDS, {"HOME"}},
     {"workdir", 'W', BINDS, {"WORKDIR"}},
     {"mount", 0, MOUNT, {"MOUNT"}},
+    {"cwd", 0, WORKING_FOLDER, {"CWD", "TARGET_CWD"}},
+    {"pwd", 0, WORKING_FOLDER, {"PWD", "TARGET_PWD"}},
+    {"env", 0, ENV_VALUES},
     {"env-file", 0, ENV_FILES, {"ENV_FILE"}},
     {"overlay", 'o', OVERLAYS, {"OVERLAY", "OVERLAYIMAGE"}},
     // Our mount points would be missing, or stay in the image.
@@ -42,7 +47,7 @@ static const ContainerOption action_options[] = {
     {"basepath", 0, REFUSED_VALUE, {"BASEPATH"}},
     // Overwrite logs tell hosts apart by their names.
     {"hostname", 0, REFUSED_VALUE, {"HOSTNAME"}},
-    {"scratch", 'S'}, {"shell", 's'}, {"app"}, {"cwd"}, {"pwd"}, {"env"}, {"no-env"}, {"no-mount"},
+    {"scratch", 'S'}, {"shell", 's'}, {"app"}, {"no-env"}, {"no-mount"},
     {"containlibs"}, {"tmpdir"}, {"network"}, {"network-args"}, {"netns-path"}, {"dns"},
     {"add-caps"}, {"drop-caps"}, {"apply-cgroups"}, {"blkio-weight"}, {"blkio-weight-device"},
     {"cpu-shares"}, {"cpus"}, {"cpuset-cpus"}, {"cpuset-mems"}, {"memory"}, {"memory-reservation"},
@@ -55,7 +60,7 @@ static const char *const runtime_prefixes[] = {"APPTAINER", "SINGULARITY"};
 
 typedef struct {
   char *const *action;  // Where the command line has the word `exec`, or the like.
-  const char *image, *config;
+  const char *image, *config, *folder;
   int is_refused;
 } Launch;
 
@@ -121,6 +126,9 @@ static void take_mounts(Launch *launch, char *lines) {
   }
 }
 
+// The runtime's own shell evaluates the variables that it is given, before the library is loaded.
+static int runs_command(const char *text) { return strstr(text, "$(") || strchr(text, '`'); }
+
 // A shell evaluates the file, with the host's variables. A pipe must keep its content.
 static void take_env_file(Launch *launch, const char *path) {
   enum { MOST_BYTES = 1 << 20 };
@@ -129,7 +137,7 @@ static void take_env_file(Launch *launch, const char *path) {
   if (!stat_at(AT_FDCWD, path, &found) || !S_ISREG(found.st_mode)) return;
   char *text = reserve(MOST_BYTES);
   int is_read = text && read_text(path, text, MOST_BYTES) >= 0;
-  if (!is_read || strstr(text, "$(") || strchr(text, '`')) {
+  if (!is_read || runs_command(text)) {
     launch->is_refused = 1;
     return;
   }
@@ -158,6 +166,8 @@ static void take_option(Launch *launch, OptionRole role, const char *value) {
   char *copy = strdup(value ?: "");
   if (role >= REFUSED_VALUE || copy == NULL) launch->is_refused = 1;
   else if (role == CONFIG) launch->config = launch->config ?: value;
+  else if (role == WORKING_FOLDER) launch->folder = launch->folder ?: copy;
+  else if (role == ENV_VALUES) launch->is_refused |= runs_command(copy);
   else if (role == BINDS) take_binds(launch, copy);
   else if (role == MOUNT) take_mounts(launch, copy);
   else if (role != HAS_VALUE)
@@ -231,8 +241,10 @@ static Launch read_launch(char *const *argv) {
   // Workers decide which of them count.
   for (char **entry = environ; *entry; entry++)
     for (size_t at = 0; at < COUNT(runtime_prefixes); at++)
-      if (STARTS_WITH(*entry, runtime_prefixes[at]))
+      if (STARTS_WITH(*entry, runtime_prefixes[at])) {
         record_words("V", strndup(*entry, strcspn(*entry, "=")) ?: "", "container");
+        launch.is_refused |= runs_command(*entry);
+      }
   record_words("V", CONTAINER_VARIABLES, "");
   return launch;
 }

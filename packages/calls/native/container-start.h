@@ -95,15 +95,18 @@ static int find_logs_parent(char *path) {
 }
 
 // Writes the files of a container. Returns the option that mounts them, or NULL.
-static char *prepare_container(const char *id, const char *action) {
+static char *prepare_container(const char *id, const Launch *launch) {
   char script_path[CONTAINER_PATH_BYTES], logs[PATH_MAX], *point, *script, *option;
   int length = name_of(records_path) - records_path - 1;
   if (!is_bindable(records_path) || strncmp(records_path, library_path, length + 1) != 0) return NULL;
+  const char *folder = launch->folder ?: ".";
+  if (strchr(folder, '\'')) return NULL;
   syscall(SYS_mkdirat, AT_FDCWD, container_file(script_path, "", ""), 0700);
   container_file(script_path, id, ".sh");
   if (asprintf(&point, "%s%s", CONTAINER_FOLDER, id) < 0 ||
-      asprintf(&script, "%s\n__acme_enter '%s/%s' '%s/%s' %s \"${1:-}\"\n", CONTAINER_ENTRY, point,
-               name_of(library_path), point, name_of(records_path), action) < 0 ||
+      asprintf(&script, "%s\n__acme_enter '%s/%s' '%s/%s' %s \"${1:-}\" '%s'\n", CONTAINER_ENTRY,
+               point, name_of(library_path), point, name_of(records_path), *launch->action,
+               folder) < 0 ||
       asprintf(&option, "--bind=%.*s:%s,%s:/.singularity.d/env/zz-acme.sh", length, records_path,
                point, script_path) < 0 ||
       (find_logs_parent(logs) &&
@@ -126,7 +129,7 @@ static char *observe_launch(Launch *launch, const char *program) {
   syscall(SYS_clock_gettime, CLOCK_MONOTONIC, &now);
   snprintf(id, sizeof id, "%lx-%lx", syscall(SYS_getpid), now.tv_sec * 1000000000 + now.tv_nsec);
   record_words("G container", launch->image, id);
-  return prepare_container(id, *launch->action);
+  return prepare_container(id, launch);
 }
 
 // A script of that name is observed like any other, until it executes the real program.
@@ -165,8 +168,20 @@ __attribute__((constructor)) static void restart_runtime(int count, char **argv)
   syscall(SYS_execve, "/proc/self/exe", words, env);
 }
 
+// The runtime has no library when it enters the working folder and searches for the program.
+static void record_runtime_lookups(const char *program) {
+  record_way_to(value_of(environ, "ACME_CHECK_FOLDER=") ?: ".");
+  char *folders = strchr(program, '/') ? NULL : strdup(search_path(environ)), *path;
+  for (char *folder; (folder = strsep(&folders, ":"));) {
+    if (asprintf(&path, "%s/%s", folder[0] ? folder : ".", program) < 0) return;
+    record_way_to(path);
+    if (is_program(path)) return;
+  }
+}
+
 // Answers `container-entry.sh`, and ends the probe.
 static __attribute__((noinline)) void answer_probe(const char *program) {
+  record_runtime_lookups(program);
   const char *gap = command_gap(program, environ);
   if (gap && gap[0]) record_gap(gap, program);
   if (gap == NULL && is_recording()) syscall(SYS_write, 1, "observable", strlen("observable"));
