@@ -12,7 +12,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { describeRun, ParallelMap, range } from "@acme/client";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { itInSoak } from "../soak-mode.js";
 import { readContainer } from "./fixtures/container.js";
 import { Project } from "./fixtures/project.js";
@@ -363,10 +363,19 @@ echo 100 > a.dat`;
   const project = new Project({ ...data, "fit.sh": fit });
   const more = ["--needs", "{0}.dat", "--detach", "--then", "cat > summary"];
   await project.succeeds(...mapOf("a,b", ...more));
-  const warning = "1 result is outdated: a.dat changed: call 0";
-  expect(await project.succeeds("results", "out", "--wait")).toContain(warning);
-  expect(readFileSync(project.path("summary"), "utf8")).toContain(warning);
+  const warning = /outdated\W+a\.dat changed: call 0/;
+  expect(await project.succeeds("results", "out", "--wait")).toMatch(warning);
+  expect(readFileSync(project.path("summary"), "utf8")).toMatch(warning);
   expect(await resultsOf(project)).toEqual([1, 2]);
+});
+
+test("a variable counts that a script with a computed name reads", async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const project = new Project({ "fit.sh": "sh steps/$1.sh", "steps/a.sh": "echo $((1 + 0$RATE))" });
+  await project.succeeds(...mapOf("a"));
+  vi.stubEnv("RATE", "4");
+  await project.succeeds(...mapOf("a", "--update"));
+  expect(await resultsOf(project)).toEqual([5]);
 });
 
 test.each([

@@ -162,6 +162,44 @@ apptainer exec --cleanenv -B ${study.root}/bids:/data:ro -B "$1":/out ../images/
   });
 });
 
+it("what Apptainer looks up itself, and the variables of a mounted script", async () => {
+  const study = new Study();
+  await buildImage(`${study.root}/images/lab.sif`, "new-glibc", 10);
+  const start = `apptainer exec -B ${study.root}/bids:/data,code:/code`;
+  const lines = [
+    "--pwd /data/latest ../images/lab.sif scale volume.txt",
+    "--env PREPEND_PATH=/code/bin ../images/lab.sif scale /data/sub-3/volume.txt",
+    "../images/lab.sif sh /code/rate.sh",
+  ];
+  const cases = lines.map((line, at) => `${at + 1}) ${start} ${line};;`);
+  study.write("job.sh", `case $1 in\n${cases.join("\n")}\nesac\n`);
+  study.write("code/rate.sh", "echo 0$RATE\n");
+  const update = (before: string) =>
+    study.shell(
+      `${before} node ${program} map --command 'sh job.sh {0}' -i 1:4 --local -o out --update`,
+    );
+  await update("ln -s sub-1 ../bids/latest; mkdir code/bin;");
+  expect(await study.values()).toBe("10\n30\n0");
+  study.write("code/bin/scale", "#!/bin/sh\necho 7\n");
+  await update("ln -sfn sub-2 ../bids/latest;");
+  expect(await study.values()).toBe("20\n7\n0");
+  await update("RATE=5");
+  expect(await study.values()).toBe("20\n7\n05");
+});
+
+it("the variables of a container that is not observed", async () => {
+  const study = new Study();
+  await buildImage(`${study.root}/images/lab.sif`, "new-glibc", 10);
+  study.write("job.sh", "apptainer exec -C ../images/lab.sif sh -c 'echo 0$RATE'");
+  const flags = "-i 1:2 --local -o out --update --no-observe";
+  for (const rate of [4, 6]) {
+    await study.shell(
+      `APPTAINERENV_RATE=${rate} node ${program} map --command 'sh job.sh {0}' ${flags}`,
+    );
+    expect(await study.values()).toBe(`0${rate}`);
+  }
+});
+
 it("a script on the PATH, with a sandbox folder in an installation", async () => {
   const study = new Study();
   const prefix = `${study.root}/apps/lab/1.0`;

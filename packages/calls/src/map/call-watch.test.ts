@@ -20,6 +20,7 @@ function lineAfterTests(count: number): AttemptLine {
         replaces: false,
         preloads: true,
         sources: new Map(),
+        searchedScripts: new Set(),
         variables: new Map(),
       },
       ...{ overwrites: join(cwd, "overwrites"), ignored: [] },

@@ -36,7 +36,12 @@ import {
 import { OverwriteLogs } from "../observe/overwrites/overwrite-log.js";
 import { findProgram, isChosenByPath, softwareVersion } from "../observe/software.js";
 import { UserFiles } from "../observe/user-files.js";
-import { isUsersVariable, variablesNamedIn } from "../observe/variables.js";
+import {
+  containerVariables,
+  isContainerVariable,
+  isUsersVariable,
+  variablesNamedIn,
+} from "../observe/variables.js";
 import type { CallRecords } from "../task-context.js";
 import { LargeFiles } from "./large-files.js";
 
@@ -70,6 +75,8 @@ export interface WatchRules {
   /** The states of the submitting program's variables, and its PATH unless the calls set their own. */
   readonly variables: ReadonlyMap<string, string>;
   readonly searchPath: string | undefined;
+  /** The scripts that the plan has searched for variables. It knows which of those the command sets itself. */
+  readonly searchedScripts: ReadonlySet<string>;
   /** The variables that the run's program had, and the process that resumes it lacks. */
   readonly lostVariables: readonly string[];
   readonly staleOutputs: readonly StaleOutput[];
@@ -137,15 +144,19 @@ export class SessionWatch {
       isExcluded: (path) => isModule(path) || results.some((one) => path.startsWith(one)),
     });
     if (records.unavailable !== undefined) activity.gaps.push(records.unavailable);
-    // The plan has searched the scripts of a command.
-    if (this.rules.command !== undefined || activity.executed.size === 0) return activity;
+    if (this.rules.command === undefined && activity.executed.size === 0) return activity;
     const ofScripts = activity.used.flatMap(([kind, path]) =>
-      kind === "code" ? this.#variablesIn(path) : [],
+      kind === "code" && !this.rules.searchedScripts.has(path) ? this.#variablesIn(path) : [],
     );
-    return { ...activity, variables: new Set([...activity.variables, ...ofScripts]) };
+    // Without records, any command may have started a container.
+    const ofContainers = records.unavailable
+      ? [containerVariables, ...[...this.rules.variables.keys()].filter(isContainerVariable)]
+      : [];
+    const variables = new Set([...activity.variables, ...ofScripts, ...ofContainers]);
+    return { ...activity, variables };
   }
 
-  /** Programs have no hooks for variables, so those count that a script of a function's child process names. */
+  /** Programs have no hooks for variables, so those count that a script names. */
   #variablesIn(script: string): readonly string[] {
     const isSet = (name: string) => this.rules.variables.has(name);
     return getOrInsert(this.#scriptVariables, script, () => [

@@ -54,8 +54,9 @@ export function variableState(name: string, env: Environment = process.env): str
   return hash("sha256", key).slice(0, 8) + privateStateMark + digest.slice(0, 16);
 }
 
-/** Such as `${RATE:-1}`, `Sys.getenv("RATE")` and `os.environ.get("RATE")`, which also work if it is not set. */
-const optionalRead = /(?<=\$\{)\w+(?=:?[-=+])|(?<=env(?:iron)?(?:\.get)?[.([]\s*["']?)[A-Z]\w*/g;
+/** Such as `${rate:-1}`, `$RATE` and `os.environ.get("RATE")`, which also work if it is not set. */
+const optionalRead =
+  /(?<=\$\{)\w+(?=:?[-=+])|(?<=\$\{?|env(?:iron)?(?:\.get)?[.([]\s*["']?)[A-Z]\w*/g;
 
 /** The variables that a script or command line may read: each set one that is a word of it, and the optional ones. */
 export function variablesNamedIn(text: string, isSet: (name: string) => boolean): Set<string> {

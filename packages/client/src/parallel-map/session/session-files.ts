@@ -229,6 +229,7 @@ export class SessionFiles {
       sources: new Map(watched.sources),
       variables: new Map([...states, ...contextStates(program)]),
       lostVariables: program.lost,
+      searchedScripts: new Set(watched.scripts.map(([path]) => path)),
       command: commandSpec(fn),
       declared: readDeclared(options),
     };
