@@ -369,6 +369,14 @@ echo 100 > a.dat`;
   expect(await resultsOf(project)).toEqual([1, 2]);
 });
 
+test("a call that skips its work because mkdir fails does not pass an old output for a new one", async () => {
+  const fit = "if mkdir $1.d; then cp $1.dat $1.d/copy; fi; echo 1";
+  const project = new Project({ ...data, "fit.sh": fit });
+  await project.succeeds(...mapOf("a"));
+  project.write({ "a.dat": "7" });
+  expect(await project.fails(...mapOf("a", "--update"))).toMatch(/a\.d\b.*delete/is);
+});
+
 test("a variable counts that a script with a computed name reads", async () => {
   onTestFinished(() => void vi.unstubAllEnvs());
   const project = new Project({ "fit.sh": "sh steps/$1.sh", "steps/a.sh": "echo $((1 + 0$RATE))" });

@@ -170,11 +170,16 @@ WRAP(int, renameat2, (int a, const char *from, int b, const char *to, unsigned f
   MOVING(NEXT_OR(renameat2, (a, from, b, to, flags), SYS_renameat2, a, from, b, to, flags), a, from,
          b, to);
 }
+// `mkdir out/1 || exit` is a test of the folder.
+static int record_mkdir(int result, int folder, const char *path) {
+  if (result != 0 && errno == EEXIST) record_found(folder, path, NULL);
+  return record_change(result, 'F', folder, path);
+}
 WRAP(int, mkdir, (const char *path, mode_t mode)) {
-  return record_change(NEXT(mkdir)(path, mode), 'F', AT_FDCWD, path);
+  return record_mkdir(NEXT(mkdir)(path, mode), AT_FDCWD, path);
 }
 WRAP(int, mkdirat, (int folder, const char *path, mode_t mode)) {
-  return record_change(NEXT(mkdirat)(folder, path, mode), 'F', folder, path);
+  return record_mkdir(NEXT(mkdirat)(folder, path, mode), folder, path);
 }
 WRAP(char *, mkdtemp, (char *path)) {
   char *made = NEXT(mkdtemp)(path);
