@@ -28,7 +28,12 @@ export function isTemporaryName(name: string): boolean {
 /** Asking for it takes a system call. A name that is out of date does no harm. */
 let host: string | undefined;
 
-/** Returns the name of a temporary file, without its ending `.tmp`. */
+/**
+ * Returns the name of a temporary file, without its ending `.tmp`.
+ *
+ * @example
+ * temporaryStem("out/f_0.h5", 1); // such as "out/.f_0.h5.node7.4711.1"
+ */
 export function temporaryStem(finalPath: string, attempt: number | string): string {
   const name = basename(finalPath);
   const folder = finalPath.slice(0, finalPath.lastIndexOf(name));
