@@ -127,7 +127,7 @@ it.each([
   ["chdir . absent current", ["N ~/absent", "J ~/current ~/data"]],
   ["open-folder data/ current absent", ["J ~/current ~/data", "N ~/absent"]],
   ["open-unnamed current", []],
-  ["mkdir-rmdir new data", ["F ~/new", "D ~/new"]],
+  ["mkdir-rmdir new data", ["F ~/new", "D ~/new", "T ~/data d"]],
   ["append log absent", ["A ~/log ~/log"]],
   ["fopen-a log", ["A ~/log ~/log"]],
   ["fopen-a+ log", ["A ~/log ~/log", "R ~/log ~/log"]],
