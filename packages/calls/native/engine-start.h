@@ -48,3 +48,15 @@ static void record_engine_images(const char *path, char *const *word) {
     if (!may_be_value) return;
   }
 }
+
+// A worker starts an engine without the library, and first shows us its arguments after `sh -c :`.
+__attribute__((constructor)) static void check_engine_arguments(int count, char **argv) {
+  // Only glibc passes these arguments to constructors.
+  if (!can_enter_containers() || count <= 3) return;
+  const char *asked = value_of(environ, "ACME_CHECK_PROGRAM=");
+  if (asked == NULL) return;
+  start();
+  char found[PATH_MAX];
+  const char *path = find_program(asked, search_path(environ), found);
+  if (path) record_engine_images(path, argv + 3);
+}

@@ -112,12 +112,14 @@ it.for<[string, string[]]>([
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "acme-engine-")));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   copyFileSync("/bin/true", join(folder, "podman"));
+  const itself = { program: "podman", args: line.split(" "), folder, env: { PATH: folder } };
   const observed = new ObservedStart({ program: "/bin/sh", folder, env: {} }, true);
   execFileSync("/bin/sh", ["-c", `${folder}/podman ${line}`], { env: observed.variables });
-  const { text } = observed.close();
-  const found = [...parseRecords(text)].flatMap(
-    (one) => (one.kind === "E" && engineImage(one)) || [],
-  );
-  expect([...new Set(found)].map((one) => one.replace(`${folder}/`, ""))).toEqual(names);
-  expect(text).not.toContain("secret");
+  for (const { text } of [observed.close(), new ObservedStart(itself, true).close()]) {
+    const found = [...parseRecords(text)].flatMap(
+      (one) => (one.kind === "E" && engineImage(one)) || [],
+    );
+    expect([...new Set(found)].map((one) => one.replace(`${folder}/`, ""))).toEqual(names);
+    expect(text).not.toContain("secret");
+  }
 });

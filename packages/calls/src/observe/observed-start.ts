@@ -1,8 +1,7 @@
 // acme learns which files a program uses by preloading a library into it (`native/observe.c`). `ObservedStart`
 // checks that the program can load the library, provides the environment variables that preload it, and reads its
 // records. A program that cannot load it runs unobserved.
-import { existsSync, realpathSync } from "node:fs";
-import { resolve } from "node:path";
+import { realpathSync } from "node:fs";
 import { hasSameSizeAndTime, stampFrom, stampOf } from "@acme/runs/write";
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
@@ -63,12 +62,13 @@ function checkObservable(
   return result;
 }
 
-/** What the library records when an observed program executes Docker or Podman. */
-function dockerRecord({ program, args = [], folder, env }: StartOptions): string {
+/** The records of the images that Docker or Podman may run, if one of them is the program itself. */
+function engineRecords(library: ObserverLibrary, start: StartOptions): string {
+  const { program, args, folder, env } = start;
   if (!/(?:^|\/)(?:docker|podman)$/.test(program)) return "";
-  const folders = program.includes("/") ? [""] : (env.PATH ?? "").split(":");
-  const path = folders.map((one) => resolve(folder, one, program)).find((one) => existsSync(one));
-  return path === undefined ? "" : `E\0${path}\0${args.join("\n")}\0`;
+  const text = checkProgram(library, { program, args, cwd: folder, searchPath: env.PATH });
+  const records = [...parseRecords(text)].filter(({ kind }) => kind === "E");
+  return records.map(({ path, otherPath }) => `E\0${path}\0${otherPath}\0`).join("");
 }
 
 /** The observation of one program and its descendants. */
@@ -97,7 +97,7 @@ export class ObservedStart {
       const realFolder = realpathSync.native(start.folder);
       this.#programRecords =
         records +
-        dockerRecord(start) +
+        engineRecords(library, start) +
         (realFolder === start.folder ? "" : `J\0${start.folder}\0${realFolder}\0`);
       if (!isObservable) return;
       this.#file = new RecordFile(library.folder, start.callId);

@@ -234,6 +234,14 @@ function copyAtomically(from: string, to: string, change = (bytes: Buffer) => by
 const libraryLoads = (library: ObserverLibrary): boolean =>
   checkProgram(library, { program: "/bin/sh" }).includes("G none\0");
 
+interface ProgramCheck {
+  readonly program: string;
+  /** Only those of Docker and Podman are examined. */
+  readonly args?: readonly string[] | undefined;
+  readonly cwd?: string;
+  readonly searchPath?: string | undefined;
+}
+
 /**
  * Asks the library whether a program can be observed.
  *
@@ -242,7 +250,7 @@ const libraryLoads = (library: ObserverLibrary): boolean =>
  */
 export function checkProgram(
   { path, folder }: ObserverLibrary,
-  { program, cwd, searchPath }: { program: string; cwd?: string; searchPath?: string | undefined },
+  { program, args = [], cwd, searchPath }: ProgramCheck,
 ): string {
   const records = new RecordFile(folder);
   const env = {
@@ -253,7 +261,12 @@ export function checkProgram(
   };
   const timeout = observerLimits.commandMs;
   try {
-    const { status } = spawnSync("/bin/sh", ["-c", ":"], { env, cwd, timeout, stdio: "ignore" });
+    const { status } = spawnSync("/bin/sh", ["-c", ":", ...args], {
+      env,
+      cwd,
+      timeout,
+      stdio: "ignore",
+    });
     return status === 0 ? records.read() : "";
   } finally {
     records.close();
