@@ -199,6 +199,16 @@ CASES = {
         },
         LAB + "lab.CFG['k'] = N",
     ),
+    "stored_for_an_import_and_then_reset": (
+        {
+            "config.py": "CFG, RATE = {'k': 1}, 1",
+            "lab.py": "import config\nfrom config import CFG, RATE\nK = CFG['k'] * 2\n"
+            "def fit(x, rate=config.RATE): return K * x + 10 * RATE + 100 * rate",
+        },
+        "import config\nconfig.CFG['k'] = config.RATE = N\n"
+        + LAB
+        + "config.CFG['k'] = config.RATE = 1",
+    ),
     "context_changed_after_import": (
         {
             "lab.py": "import os, pathlib\nK, HERE = int(os.getenv('K', 1)), pathlib.Path.cwd()\n"

@@ -73,8 +73,8 @@ class StoredState:
         for place, before in self._as_imported().items():
             self.changes += self._differences(place, self._variables[place], before)
         self.changes = [x for x in self.changes if not (_is_ours(x) or self._is_made_by_workers(x))]
+        self._add_derived()
         if self.changes:
-            self._add_derived()
             self._add_aliases()
         self.parts = self._count()
         if _sharing.current().is_of_pool:
@@ -288,12 +288,18 @@ class StoredState:
     def _add_derived(self) -> None:
         """Adds what an import has computed from a stored value, as ``from config import K`` does.
 
-        That import may have run before the value was stored, or after.
+        That import may have run before the value was stored, or after. The program may also have
+        put the original value back since.
         """
-        stored = {(one.place.module, one.place.steps[0][1]) for one in self.changes}
+        lasting = {(one.place.module, one.place.steps[0][1]) for one in self.changes}
+        program = self._authors.program
+        of_program = program.assigned | program.changed
+        touched = {one for one in self.reach.variables if one[1] in of_program}
+        early = self._authors.first_imports() if touched - lasting else set()
         derived: set[tuple[str, str]] = set()
         reached = {module for module, _ in self.reach.variables}
         for module in filter(reached.__contains__, self._modules.files):
+            stored = lasting if module in early else lasting | touched
             # Nothing was stored in a module before its own import.
             names = {name for other, name in stored if other != module} | {x for _, x in derived}
             readers = self._authors.readers_of(names)
