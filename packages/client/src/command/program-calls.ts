@@ -145,13 +145,16 @@ export function findSharedOutput({ program, args, cwd }: CommandSpec): string | 
       ? [...word.matchAll(redirection)].map(([, to]) => to)
       : [];
   });
-  const hasPerCallCwd = (cwd ?? []).some((part) => typeof part !== "string");
+  const hasPerCallCwd =
+    (cwd ?? []).some((part) => typeof part !== "string") ||
+    (isShell && words.some((word) => perCallFolderChange.test(word)));
   return outputFiles.find(
     (file) => file !== undefined && !(hasPerCallCwd && !file.startsWith("/")),
   );
 }
 
 const outputFlag = /^--?(?:o|out|output|outfile|out-file|output-file)$/;
+const perCallFolderChange = /\b(?:cd|pushd)\s[^;&|]*[{$]/;
 /** Matches a fixed name with an extension. Other names may be folders, which calls can share. */
 const fileName = /^[^{}$]*\.\w+$/;
 /** Matches `>` with a fixed file name, but not `>>`, which appends. */

@@ -104,6 +104,7 @@ it("warns about a file that all calls seem to write", () => {
   const shell = (line: string) => notesOf("sh", ["-c", line]);
   expect(shell("fit {0} > out.txt; date")).toMatch(/writes out.txt, .* use out_\{taskId\}.txt$/);
   expect(notesOf("fit", ["{0}", "-o", "fit.nii"])).toContain("every call writes fit.nii");
+  expect(shell("cd run{0} && fit > out.txt")).toBeUndefined();
   expect(notesOf("fit", ["{0}", "--out=fit.nii"])).toContain("every call writes fit.nii");
   const fine = [
     "fit {0} > {0}.txt",
