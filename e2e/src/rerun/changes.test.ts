@@ -377,6 +377,18 @@ test("a call that skips its work because mkdir fails does not pass an old output
   expect(await project.fails(...mapOf("a", "--update"))).toMatch(/a\.d\b.*delete/is);
 });
 
+test("an outdated output that all calls read stops the update before they run", async () => {
+  const fit = `[ -d atlas ] || { mkdir atlas; echo 10 > atlas/mean; }
+echo $(($(cat atlas/mean) + $(cat $1.dat)))`;
+  const project = new Project({ "a.dat": "1", "b.dat": "2", "c.dat": "3", "fit.sh": fit });
+  const map = mapOf("a,b,c", "-w", "1", "--update");
+  await project.succeeds(...map);
+  project.write({ "a.dat": "7" });
+  expect(await project.fails(...map)).toMatch(/2 calls read atlas\/mean.*a\.dat changed.*--ignore/);
+  expect(await project.succeeds(...map, "--ignore", "atlas")).toContain("computed 1 call");
+  expect(await resultsOf(project)).toEqual([17, 12, 13]);
+});
+
 test("a variable counts that a script with a computed name reads", async () => {
   onTestFinished(() => void vi.unstubAllEnvs());
   const project = new Project({ "fit.sh": "sh steps/$1.sh", "steps/a.sh": "echo $((1 + 0$RATE))" });

@@ -85,18 +85,24 @@ export class StaleOutputError extends AcmeError {
   /** The outputs to delete, relative to the working directory if they are below it. */
   readonly paths: readonly string[];
 
-  /** @param reason - what has changed */
-  constructor(paths: readonly string[], reason: string) {
+  /**
+   * @param reason - what has changed
+   * @param readers - how many calls would use it, if the map is stopped before they start
+   */
+  constructor(paths: readonly string[], reason: string, readers?: number) {
     const shown =
       paths.slice(0, callLimits.pathsShown).join(", ") +
       (paths.length > callLimits.pathsShown
         ? ` and ${paths.length - callLimits.pathsShown} more`
         : "");
-    super(
-      (spell) =>
-        `a call has used ${shown}, which an earlier attempt made before this change: ${reason}. Delete ` +
-        "that output and run again, or give " +
-        `${spell("resume: { acceptChanges: true }", "--accept-changes")} if it is still right`,
+    super((spell) =>
+      readers === undefined
+        ? `a call has used ${shown}, which an earlier attempt made before this change: ${reason}. Delete ` +
+          "that output and run again, or give " +
+          `${spell("resume: { acceptChanges: true }", "--accept-changes")} if it is still right`
+        : `${readers} calls read ${shown}, which another call made before this change: ${reason}. Delete ` +
+          "that output to compute them all again, or name it or its folder in " +
+          `${spell("ignore", "--ignore")} if it does not depend on that change`,
     );
     this.paths = paths;
   }

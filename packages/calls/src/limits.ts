@@ -126,7 +126,7 @@ export const imageLimits = Object.freeze({
   /** How much of a larger file is read for the header and the table of contents of a SIF file. */
   headerBytes: 64 * 2 ** 10,
   /** How long Docker or Podman may take to name an image's id. */
-  engineMs: 10_000,
+  engineMs: 30_000,
 });
 
 /** Limits for noticing that calls disturb each other through files. */

@@ -12,6 +12,7 @@ export {
   moveDependency,
   ownImage,
   privateStateMark,
+  unansweredImage,
   type ValueKind,
 } from "./core/dependency.js";
 export {

@@ -1,9 +1,9 @@
 // Docker and Podman keep their images in a store of their own, where a tag leads to an id. `engineImage` names an
 // image that a call may have run, and `askEngine` asks for the id. Such an image is named like
 // `lab/tools:2 of /usr/bin/podman`, followed by ` in FOLDER` if the command chooses the store.
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { basename } from "node:path";
-import { statOf } from "@acme/runs/write";
+import { statOf, unansweredImage } from "@acme/runs/write";
 import { isSameFile } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { imageLimits } from "../limits.js";
@@ -23,7 +23,7 @@ export function engineImage({ path, otherPath }: FileRecord): string | undefined
 const isTrusted = (path: string): boolean =>
   [0, process.getuid?.()].includes(statOf(path)?.uid ?? -1);
 
-/** Returns undefined if this machine cannot tell: it lacks the engine or the image, or the engine does not answer. */
+/** Returns undefined if this machine cannot tell: it lacks the engine, its service or the image. */
 export function askEngine(name: string): { id: string; createdMs: number } | undefined {
   const [, image = "", program = "", root] = /^(\S+) of (\/.*?)(?: in (\/.*))?$/.exec(name) ?? [];
   if (!reference.test(image) || !/^(?:docker|podman)$/.test(basename(program))) return undefined;
@@ -35,14 +35,11 @@ export function askEngine(name: string): { id: string; createdMs: number } | und
     return undefined;
   const args = [...(root ? ["--root", root] : []), "image", "inspect", image];
   const { LD_PRELOAD: _, ...env } = process.env;
+  const how = { env, timeout: imageLimits.engineMs, killSignal: "SIGKILL" } as const;
+  const { stdout, signal } = spawnSync(program, args, how);
+  if (signal !== null) return { id: unansweredImage, createdMs: 0 };
   return orElse(() => {
-    const how = {
-      env,
-      stdio: "pipe",
-      timeout: imageLimits.engineMs,
-      killSignal: "SIGKILL",
-    } as const;
-    const [{ Id, Created }] = JSON.parse(String(execFileSync(program, args, how)));
+    const [{ Id, Created }] = JSON.parse(String(stdout));
     return { id: Id.replace("sha256:", ""), createdMs: Date.parse(Created) };
   }, undefined);
 }

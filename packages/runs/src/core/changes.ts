@@ -13,6 +13,7 @@ import {
   isValueDependency,
   ownImage,
   privateStateMark,
+  unansweredImage,
 } from "./dependency.js";
 import type { Difference } from "./difference.js";
 import { familyOf, folderOf, typeOf } from "./file-names.js";
@@ -107,6 +108,8 @@ const keyNameOf = (state: string): string =>
 /** Without its image, a result is no worse than before, and cannot be computed again. */
 function imageChange({ before, now }: Difference, { shown }: RunFacts): Change {
   const [, name] = before;
+  if (before[2] === unansweredImage || now[2] === unansweredImage)
+    return { verdict: "doubtful", reason: `the id of the image ${name} was not given in time` };
   const verdict = before[2] === "" || now[2] === "" ? "doubtful" : "outdated";
   const describe = (one: string) => (one === "" ? "no image" : `the image ${shown(one)}`);
   const [was = name, is = name] =

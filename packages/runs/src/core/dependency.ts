@@ -79,6 +79,9 @@ export const variablesName = "variables";
 /** The name of the `image` in which the submitting program runs. Its state is a hash and the path, or empty if none. */
 export const ownImage = "";
 
+/** The state of an `image` about which Docker or Podman has not answered in time. */
+export const unansweredImage = "unanswered";
+
 /** The state of a variable that holds a credential, whatever its value. */
 export const credentialState = "set";
 

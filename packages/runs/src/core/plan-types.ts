@@ -178,8 +178,11 @@ export interface Plan {
   readonly doubtful: CallsByReason;
   /** The tables and lists that have only grown, and so cause some of these doubts. */
   readonly grownLists: ReadonlySet<string>;
-  /** The outdated outputs on which calls have failed, and which still exist. They also stop the command. */
-  readonly stuck: readonly StaleOutput[];
+  /**
+   * The outdated outputs on which calls have failed, and which still exist. They also stop the command. So does one
+   * with `readers`: so many other calls have read it, and would fail only at their end.
+   */
+  readonly stuck: readonly (StaleOutput & { readonly readers?: number })[];
   /** The kept calls that were not fully observed, and had too many files around them for a snapshot. */
   readonly unchecked: readonly number[];
   /** Why some kept results were not fully observed. */

@@ -190,9 +190,15 @@ test("a cache that one call wrote passes changes on to the calls that read it", 
   });
   expect(run.verdicts()).toEqual([]);
   run.edit("a.dat=2");
-  expect(run.verdicts()).toEqual(["outdated 0,1,2: a.dat changed"]);
+  expect(run.verdicts()).toEqual([
+    "outdated 0,1,2: a.dat changed",
+    "stuck on cache: a.dat changed",
+  ]);
   run.edit("a.dat=1, atlas=2");
-  expect(run.verdicts()).toEqual(["outdated 0,1,2: atlas changed"]);
+  expect(run.verdicts()).toEqual([
+    "outdated 0,1,2: atlas changed",
+    "stuck on cache: atlas changed",
+  ]);
   run.edit("atlas=1, cache=edited");
   expect(run.verdicts()).toEqual(["outdated 1,2: cache changed"]);
 });

@@ -26,7 +26,7 @@ import type { StaleOutput } from "./observed-lines.js";
 import type { CallsByReason, CurrentState, DesiredState, Plan, ResultInfo } from "./plan-types.js";
 import { computedUnder, inPlace, isRestorable, subjectOf } from "./restorable.js";
 import { RunOutputs } from "./run-outputs.js";
-import { findStaleOutputs } from "./stale-outputs.js";
+import { findStaleOutputs, sharedStaleOutputs } from "./stale-outputs.js";
 import { type Finding, type Subject, Verdicts } from "./verdicts.js";
 
 /** Whether the result of call `id`, computed under `revision`, is valid under the accepted plan. */
@@ -91,7 +91,7 @@ class Planner {
   readonly #pending: number[] = [];
   readonly #restored = new Map<number, ResultInfo>();
   readonly #unchecked: number[] = [];
-  readonly #stuck = new Set<StaleOutput>();
+  readonly #stuck = new Set<Plan["stuck"][number]>();
   readonly #grownLists = new Set<string>();
   readonly #gaps = new Set<string>();
   readonly #keptRevisions = new Set<number>();
@@ -399,9 +399,13 @@ class Planner {
       }
     }
     const acceptedMakers = new Set([...acceptedPaths].map((path) => stale.get(path)?.maker));
-    return [...stale.values()].flatMap(({ findings: _, ...one }) =>
+    const remaining = [...stale.values()].flatMap(({ findings: _, ...one }) =>
       acceptedMakers.has(one.maker) ? [] : one,
     );
+    if (this.#stuck.size === 0)
+      for (const one of sharedStaleOutputs(remaining, this.#pending, evidence.observations))
+        this.#stuck.add(one);
+    return remaining;
   }
 
   /**

@@ -3,6 +3,7 @@
 // example, the dependencies of the call that made one have changed, that call was removed, or the file was
 // overwritten.
 import { getOrInsert } from "@acme/runtime/values";
+import { isRead } from "./dependency.js";
 import { isAbsent } from "./file-versions.js";
 import type { Attempt } from "./observations.js";
 import type { StaleOutput } from "./observed-lines.js";
@@ -77,4 +78,24 @@ export function findStaleOutputs(
       ? []
       : { path, stamp: today.file(path), maker: maker.id, scope, reason, findings };
   });
+}
+
+/**
+ * Returns the stale outputs that several pending calls read last time, although another call had made them. Whichever
+ * call comes first makes such a file, as it does FreeSurfer's `fsaverage`, so nothing will replace it.
+ */
+export function sharedStaleOutputs(
+  stale: readonly StaleOutput[],
+  pending: readonly number[],
+  { attempts }: Evidence["observations"],
+): (StaleOutput & { readonly readers: number })[] {
+  const shared = new Map(stale.map((one) => [one.path, { ...one, readers: 0 }]));
+  for (const id of shared.size > 0 ? pending : []) {
+    for (const entry of attempts.get(id)?.at(-1)?.used ?? []) {
+      const output = isRead(entry) ? shared.get(entry[1]) : undefined;
+      if (output !== undefined && output.maker !== id && output.scope !== "maker")
+        output.readers += 1;
+    }
+  }
+  return [...shared.values()].filter(({ readers }) => readers > 1);
 }

@@ -104,6 +104,7 @@ export function findRefusal(facts: RefusalFacts): Error | undefined {
     return new StaleOutputError(
       plan.stuck.map(({ path }) => displayPath(path, map.cwd)),
       stuck.reason,
+      stuck.readers,
     );
   return uncheckedRefusal(facts);
 }
