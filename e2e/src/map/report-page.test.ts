@@ -65,7 +65,7 @@ it("a detached run writes a report, which sorts, filters and plots", async (cont
     button("Download CSV").click(),
   ]);
   expect(readFileSync(await download.path(), "utf8")).toMatch(
-    /^"call","lr".*\n3,0.2,"'=1\+1",4.2,-4,"done".*\n1,.*\n$/,
+    /^call,lr,.*\n3,0.2,'=1\+1,4.2,-4,done,.*\n1,.*\n$/,
   );
   await page.getByLabel("Search calls").fill("no such word");
   await page.getByText("No call matches").waitFor();

@@ -22,7 +22,6 @@ export {
 export {
   convertText,
   findSameNumber,
-  isMissingText,
   looksLikeFalse,
   looksLikeName,
   looksLikePythonConstant,

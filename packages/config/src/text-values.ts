@@ -1,6 +1,7 @@
 // Decides when text that a person typed, or saved in a table, may become a number or a boolean. Shared by lists,
 // tables and JSON, so that one value is read in the same way everywhere. `convertText` applies a type that the user
 // has stated. The functions above it help callers to guess a type, and to detect texts that a guess would misread.
+import { isMissingText } from "@acme/runtime/text";
 import { asFloat, type WholeFloat } from "@acme/runtime/values";
 import type { ValueType } from "./names.js";
 import { parseExactNumber } from "./units.js";
@@ -22,9 +23,6 @@ export function pythonNumber(value: number, sourceText: string): number | WholeF
   // Adding zero turns -0 into 0, since Python's ints have no negative zero.
   return isIntegerText(sourceText) ? value + 0 : asFloat(value);
 }
-
-/** Whether a table cell stands for a missing value: `n/a`, `NA`, `NaN` or an empty string. */
-export const isMissingText = (text: string): boolean => /^(?:n\/a|na|nan)?$/i.test(text);
 
 /**
  * Finds two different texts that would become the same number, such as `1.1` and `1.10`.

@@ -15,6 +15,7 @@ export {
 export { type ContainerContent, EarlyGroups } from "./container/container-results.js";
 export { EarlyCopy } from "./container/early-copy.js";
 export { EarlyFields } from "./container/field-collector.js";
+export { ownName } from "./container/fields.js";
 export { refersToFiles } from "./container/held-results.js";
 export { readFields } from "./container/object-files.js";
 export { changedCode, type ModuleOutline } from "./core/code-meaning.js";

@@ -5,7 +5,6 @@
 import {
   convertText,
   findSameNumber,
-  isMissingText,
   looksLikeFalse,
   looksLikeName,
   looksLikePythonConstant,
@@ -14,6 +13,7 @@ import {
   pythonNumber,
   type ValueType,
 } from "@acme/config";
+import { isMissingText } from "@acme/runtime/text";
 import {
   looksLikeNumber,
   toDecimalPoint,

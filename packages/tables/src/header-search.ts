@@ -6,8 +6,8 @@
 //
 // In `Pilot study` / `id,age` / `s1,34`, the header is line 2. In `name,city` / `Ada,London,unknown` /
 // `Bob,Paris,34` there is none: line 1 may be a header that lacks a name, and Ada's row would be lost.
-import { isMissingText, parseInputNumber } from "@acme/config";
-import { shortenMiddle } from "@acme/runtime/text";
+import { parseInputNumber } from "@acme/config";
+import { isMissingText, shortenMiddle } from "@acme/runtime/text";
 import { tableLimits } from "./limits.js";
 import { looksLikeNumber } from "./number-spellings.js";
 import type { Line } from "./table-cells.js";

@@ -1,6 +1,6 @@
 // Finds the lines of a table that seem to be no rows of data, and would silently become calls: totals, units,
 // comments and repeated headers. Start at `findStrayLines`. These are guesses, so no line is dropped because of them.
-import { isMissingText } from "@acme/config";
+import { isMissingText } from "@acme/runtime/text";
 import { isName, isNumber, isNumericColumn } from "./header-search.js";
 import { tableLimits } from "./limits.js";
 import type { Line } from "./table-cells.js";

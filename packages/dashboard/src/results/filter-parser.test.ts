@@ -3,7 +3,8 @@ import type { Cell, ResultsPage } from "@acme/protocol/dashboard";
 import { inputText } from "@acme/runtime/text";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { filterRows, toCsv } from "./row-filter.js";
+import { toCsv } from "./csv-text.js";
+import { filterRows } from "./row-filter.js";
 import { Run } from "./run.js";
 
 function runOf(inputs: Record<string, Cell[]>, ...others: object[]): Run {
@@ -174,5 +175,5 @@ test("lists, negations and ranges select what a direct selection does", () => {
 
 test("the download spells booleans for R, and guards formulas but not signs", () => {
   const run = runOf({ a: ["+", "-/-", "=1+1", "True", false] });
-  expect(toCsv([run.column("a")], run.rows)).toBe(`"a"\n"+"\n"-/-"\n"'=1+1"\nTRUE\nFALSE\n`);
+  expect(toCsv([run.column("a")], run.rows)).toBe(`a\n+\n-/-\n'=1+1\nTRUE\nFALSE\n`);
 });

@@ -1,8 +1,8 @@
 // The operations on a report's table, whose rows are passed around as indexes. `filterRows` applies the user's
 // filter, which filter-parser.ts parses. `filterRepetitions` applies it to the means of each setting (a combination
-// of inputs that was run several times). `sortRows` and `toCsv` order and export the rows.
+// of inputs that was run several times). `sortRows` orders the rows.
 import type { Cell, PageColumn, Repetitions } from "@acme/protocol/dashboard";
-import { booleanText, escapeFormula, roundedText } from "@acme/runtime/text";
+import { roundedText } from "@acme/runtime/text";
 import { compareKeys, groupBy, numberIn, toSortKey } from "@acme/runtime/values";
 import { type Condition, type Operator, parseFilter } from "./filter-parser.js";
 import { booleanIn, type Column, isMissingWord, type Run } from "./run.js";
@@ -141,17 +141,4 @@ export function sortRows(run: Run, rows: readonly number[], { name, descends }: 
     .map((row) => ({ row, key: toSortKey(values[row]), last: Number(isLast(row)) }))
     .sort((a, b) => a.last - b.last || compareKeys(a.key, b.key, descends))
     .map(({ row }) => row);
-}
-
-export function toCsv(columns: readonly Column[], rows: readonly number[]): string {
-  const field = (cell: Cell | undefined) => {
-    // The inputs of a Python map have Python's spelling.
-    if (typeof cell === "boolean" || cell === "True" || cell === "False")
-      return booleanText(booleanIn(cell) === true);
-    return typeof cell === "string"
-      ? `"${escapeFormula(cell).replaceAll('"', '""')}"`
-      : String(cell ?? "");
-  };
-  const lines = rows.map((row) => columns.map(({ values }) => field(values[row])).join(","));
-  return `${[columns.map(({ name }) => field(name)).join(","), ...lines].join("\n")}\n`;
 }

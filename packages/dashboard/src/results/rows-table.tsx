@@ -2,7 +2,9 @@
 import { useMemo, useState } from "preact/hooks";
 import { count, number } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
-import { type Order, type Selection, sortRows, toCsv } from "./row-filter.js";
+import { toCsv } from "./csv-text.js";
+import { DownloadButton } from "./download-button.js";
+import { type Order, type Selection, sortRows } from "./row-filter.js";
 import type { Column, OpenCall, Run } from "./run.js";
 
 const pageRows = 20;
@@ -29,13 +31,11 @@ export function RowsTable({ run, selection: { rows, problem }, open }: Props) {
   return (
     <Panel title="Calls" class="calls" aside="Choose a row to see its inputs, error and log">
       <div class="tools">
-        <button
-          type="button"
-          disabled={problem !== undefined}
-          onClick={() => download(run, sorted)}
-        >
-          Download CSV
-        </button>
+        <DownloadButton
+          name={run.page.function}
+          isDisabled={problem !== undefined}
+          text={() => toCsv(run.columns, sorted)}
+        />
       </div>
       <ColumnChoice run={run} names={names} onChange={setNames} />
       <div class="scrolls">
@@ -171,12 +171,4 @@ function Row({
       })}
     </tr>
   );
-}
-
-/** Downloads the filtered rows as CSV, with all columns and in the table's order. */
-function download(run: Run, rows: readonly number[]): void {
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([toCsv(run.columns, rows)], { type: "text/csv" }));
-  link.download = `${run.page.function}.csv`;
-  link.click();
 }

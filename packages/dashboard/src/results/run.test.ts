@@ -3,7 +3,8 @@
 import type { Cell, ResultsPage } from "@acme/protocol/dashboard";
 import { expect, test } from "vitest";
 import { colourRange } from "./colour-scale.js";
-import { filterRepetitions, filterRows, toCsv } from "./row-filter.js";
+import { toCsv } from "./csv-text.js";
+import { filterRepetitions, filterRows } from "./row-filter.js";
 import { extremeRows, Run } from "./run.js";
 
 const column = (name: string, role: string, values: Cell[]) => ({ name, role, values });
@@ -97,7 +98,7 @@ test.each([
 
 test("the CSV of filtered rows has their unrounded results", () => {
   const rows = filterRows(nearLimit, { text: "p < 0.05", status: "" }).rows;
-  expect(toCsv(nearLimit.columns, rows)).toBe('"call","p","status"\n0,0.049999999,"done"\n');
+  expect(toCsv(nearLimit.columns, rows)).toBe("call,p,status\n0,0.049999999,done\n");
 });
 
 function meansAfter(text: string, callsPerSetting = 2) {

@@ -77,12 +77,13 @@ export const datasetName = (path: readonly string[]): string =>
 
 /** Reserves a name for something that acme adds. A user's name stays, and acme's gets a prefix. */
 export const ownName = (name: string, usedNames: Set<string>): string =>
-  reserveName(usedNames.has(name) ? `acme_${name}` : name, usedNames);
+  reserveName(name, usedNames, "acme_");
 
-/** Reserves and returns an unused name: `preferredName`, with `_2`, `_3`, … appended if necessary. */
-export function reserveName(preferredName: string, usedNames: Set<string>): string {
-  let name = preferredName;
-  for (let n = 2; usedNames.has(name); n++) name = `${preferredName}_${n}`;
+/** Reserves and returns an unused name. One that is taken gets the prefix, and then `_2`, `_3`, … if necessary. */
+export function reserveName(preferredName: string, usedNames: Set<string>, prefix = ""): string {
+  const stem = usedNames.has(preferredName) ? prefix + preferredName : preferredName;
+  let name = stem;
+  for (let n = 2; usedNames.has(name); n++) name = `${stem}_${n}`;
   usedNames.add(name);
   return name;
 }

@@ -53,11 +53,11 @@ export function namesWithExtras(
     inputs.filter((_, k) => !isExtra[k]),
     resultNames.filter((_, k) => !isExtra[inputs.length + k]),
   );
-  const usedNames = new Set([callColumn, ...statusColumns, ...regularNames]);
+  const usedNames = new Set(["", callColumn, ...statusColumns, ...regularNames]);
   return [...inputs.map((path) => path.join(".")), ...resultNames].map((name, k) => {
     if (!isExtra[k]) return regularNames.shift() as string;
     const prefix = k < inputs.length ? "input_" : "result_";
-    return reserveName(name === "" || usedNames.has(name) ? prefix + name : name, usedNames);
+    return reserveName(name, usedNames, prefix);
   });
 }
 

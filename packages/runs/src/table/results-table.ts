@@ -1,7 +1,6 @@
-// Formats a run's table as text, escaping strings that could be mistaken for formulas or numbers.
-import { isMissingText } from "@acme/config";
-import { booleanText, escapeFormula, isNumberText } from "@acme/runtime/text";
-import { formatFloat, isWholeFloat } from "@acme/runtime/values";
+// Formats the rows of a run's table as text.
+import { type CsvCell, csvLine, escapeFormula } from "@acme/runtime/text";
+import { isWholeFloat } from "@acme/runtime/values";
 import { jsonText } from "../inputs/json-text.js";
 
 /** Text formats of a run's results table. */
@@ -19,7 +18,7 @@ export function rowLine(
   cells: readonly unknown[],
   format: TableFormat,
 ): string {
-  if (format !== "jsonl") return `${cells.map(cellText).join(format === "csv" ? "," : "\t")}\n`;
+  if (format !== "jsonl") return csvLine(cells.map(toCsvCell), format === "csv" ? "," : "\t");
   const fields = cells.map((cell, k) => `${JSON.stringify(columns[k])}:${jsonText(cell)}`);
   return `{${fields.join(",")}}\n`;
 }
@@ -42,23 +41,11 @@ function pythonCell(cell: unknown): string {
   return typeof cell === "string" ? JSON.stringify(cell) : jsonText(cell);
 }
 
-function cellText(cell: unknown): string {
-  if (cell === null) return "";
-  if (typeof cell === "number") return String(cell).replace("Infinity", "Inf");
-  if (typeof cell === "bigint") return String(cell);
-  if (typeof cell === "boolean") return booleanText(cell);
-  if (isWholeFloat(cell)) return formatFloat(cell);
-  const rawText = typeof cell === "string" ? cell : jsonText(cell);
-  const text = escapeFormula(rawText);
-  return needsQuotes(text) ? `"${text.replaceAll('"', '""')}"` : text;
-}
+const toCsvCell = (cell: unknown): CsvCell =>
+  typeof cell !== "object" || cell === null || isWholeFloat(cell)
+    ? (cell as CsvCell)
+    : jsonText(cell);
 
 /** Whether CSV and TSV change the cell's text, to keep spreadsheets from running it. */
 export const isGuarded = (cell: unknown): boolean =>
   typeof cell === "string" && escapeFormula(cell) !== cell;
-
-/** Quotes also mark a text that would otherwise be read as another type. */
-const needsQuotes = (text: string): boolean =>
-  /[",;\t\r\n]|^\s|\s$|^(?:true|false|[-+]?inf(?:inity)?)$/i.test(text) ||
-  isNumberText(text) ||
-  isMissingText(text);

@@ -19,8 +19,8 @@ export const escapeFormula = (text: string): string =>
 export const unescapeFormula = (text: string): string =>
   text.startsWith("'") && startsLikeFormula(text.slice(1)) ? text.slice(1) : text;
 
-/** R, pandas and spreadsheets all read this spelling as a boolean. */
-export const booleanText = (value: boolean): string => (value ? "TRUE" : "FALSE");
+/** Whether a table cell stands for a missing value: `n/a`, `NA`, `NaN` or an empty string. */
+export const isMissingText = (text: string): boolean => /^(?:n\/a|na|nan)?$/i.test(text);
 
 /** Formats integers exactly, and other numbers with six significant digits. */
 export function roundedText(value: number): string {

@@ -2,13 +2,14 @@
 // import.
 export { callName, callsName, indicesName } from "./call-name.js";
 export {
-  booleanText,
   escapeFormula,
   inputText,
+  isMissingText,
   isNumberText,
   roundedText,
   unescapeFormula,
 } from "./cells.js";
+export { type CsvCell, csvLine } from "./csv.js";
 export {
   barText,
   formatBytes,

@@ -23,13 +23,13 @@ import math
 import os
 import re
 from collections import defaultdict
-from collections.abc import Container
 from typing import Any
 
 import numpy
 
 from acme_js._arguments import Calls, is_a
 from acme_js._fingerprints._fingerprint import Fingerprints
+from acme_js._names import free_name
 from acme_js._pickling._descriptions import brief, detailed
 
 #: Lists and dicts up to this length and depth are shown in full; others are summarized.
@@ -62,7 +62,7 @@ def describe_arguments(calls: Calls, references: dict[str, list[str]]) -> list[d
             extras.append((f"{name}_type", kinds))
     for name, values in extras:
         # Replace the characters that separate names in the run's stored description.
-        labels[_free_name(re.sub(r"[.:·/\s]", "_", name), labels)] = values
+        labels[free_name(re.sub(r"[.:·/\s]", "_", name), labels)] = values
     return [
         {
             "name": name,
@@ -100,7 +100,7 @@ class _Labeller:
         for path, records in self._records.items():
             if len({kind for _, kind in records}) > 1:
                 for label, kind in records:
-                    label[_free_name(f"{path[-1]}_type", label)] = kind
+                    label[free_name(f"{path[-1]}_type", label)] = kind
         if not self._descriptions:
             return labels
         self._distinguish(dict(zip(map(id, values), references, strict=False)))
@@ -144,7 +144,7 @@ class _Labeller:
         label: dict[str, Any] = {}
         for key, one in value.items():
             text = detailed(key) if " at 0x" in str(key) else str(key)
-            name = _free_name(text.lstrip("$"), label)
+            name = free_name(text.lstrip("$"), label)
             label[name] = self._label(one, (*path, name))
         if dataclasses.is_dataclass(kind):
             self._records[path].append((label, kind.__name__))
@@ -223,11 +223,3 @@ def _appearance(label: Any) -> str:
         return "" if label is None else str(label)
     cells = ((name, _appearance(one)) for name, one in label.items())
     return label.get("$float") or label.get("$int") or str(sorted(one for one in cells if one[1]))
-
-
-def _free_name(wanted: str, taken: Container[str]) -> str:
-    name, number = wanted, 1
-    while name in taken:
-        number += 1
-        name = f"{wanted}_{number}"
-    return name

@@ -17,6 +17,7 @@ import pandas
 import xarray
 
 from acme_js._errors import AcmeError, warn
+from acme_js._names import free_name
 from acme_js._results._grid import ABSENT, Grid, Input
 from acme_js._results._result_parts import (
     NoArrayError,
@@ -80,7 +81,7 @@ def dataset_of(
     coords = dict(grid.coords)
     per_call = {"call": range(rows.count), "status": statuses}
     if rows.column("call") != list(range(rows.count)):
-        per_call[_free_name("task_id", coords, "")] = rows.column("call")
+        per_call[free_name("task_id", coords)] = rows.column("call")
     coords.update({k: (grid.dims, grid.arranged(numpy.array(one))) for k, one in per_call.items()})
     dataset = results.dataset(coords, {one.name for one in inputs if one.is_shared})
     for warning in layout["warnings"]:
@@ -232,7 +233,7 @@ class _Results:
     def _own_name(self, path: Path) -> str:
         """The name of a part that has no column in the table."""
         taken = {*self._grid.coords, *self._columns.values(), *self._names.values()}
-        return _free_name(".".join(path), taken | {"call", "status"})
+        return free_name(".".join(path), taken | {"call", "status"}, "result_")
 
     def _new_stack(self, name: str, first: Any) -> Stack:
         return Stack(name, first, len(self._grid.cells), self._has_gaps, self._memory)
@@ -272,7 +273,7 @@ class _Results:
         taken = {*given, *own, *self._names.values()}
 
         def prefixed(name: str, prefix: str) -> str:
-            taken.add(new := _free_name(name, taken, prefix))
+            taken.add(new := free_name(name, taken, prefix))
             return new
 
         # A shared argument, such as an array of times, leaves its name to the result's axis.
@@ -342,14 +343,3 @@ def _are_equal(first: Any, second: Any) -> bool:
         return bool(numpy.all((first == second) | ((first != first) & (second != second))))
     except (TypeError, ValueError):
         return False
-
-
-def _free_name(wanted: str, taken: Container[str], prefix: str = "result_") -> str:
-    """Resolves a collision as the table does: by a prefix, and then by a number."""
-    if wanted not in taken:
-        return wanted
-    name, number = prefix + wanted, 1
-    while name in taken:
-        number += 1
-        name = f"{prefix}{wanted}_{number}"
-    return name

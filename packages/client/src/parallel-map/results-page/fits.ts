@@ -42,10 +42,6 @@ export const areFits = (functionName: string, { inputSources }: Sources): boolea
 export const tracebackColumns = ({ resultSources }: Sources): string[] =>
   resultSources.filter(({ path }) => unmarked(path)[0] === "fit_error").map(({ name }) => name);
 
-/** Returns a name for a column of ours that no other column has. */
-export const freeName = (table: PageTable, name: string): string =>
-  table.columns.some((one) => one.name === name) ? freeName(table, `acme_${name}`) : name;
-
 /** @param recordedFolds - the number of folds, if the backend has recorded a search */
 export function readFits(stored: PageTable, sources: Sources, recordedFolds?: number): Fits {
   const inputsOf = (argument: string) =>
@@ -58,7 +54,7 @@ export function readFits(stored: PageTable, sources: Sources, recordedFolds?: nu
   const isSearch = inputsOf("return_n_test_samples")[0]?.values[0] === "True";
   const folds = recordedFolds ?? (isSearch ? periodOf(splits) : undefined);
   const fold = folds ? splits.map((_, row) => row % folds) : numberRows(stored, test);
-  const candidateColumn = freeName(stored, "candidate");
+  const candidateColumn = stored.freeName("candidate");
   const results = mergeResults(stored, sources);
   const fitErrors = results.find(({ path }) => path[0] === "fit_error")?.values ?? [];
   const tracebacks = new Map(fitErrors.flatMap((text, row) => (text ? [[row, `${text}`]] : [])));
@@ -68,7 +64,7 @@ export function readFits(stored: PageTable, sources: Sources, recordedFolds?: nu
     calls as PageColumn,
     ...stored.columns.filter((one) => one.role === "input" && ![...train, ...test].includes(one)),
     ...(folds ? [] : trainingSizes(stored, train, test)),
-    { name: freeName(stored, "fold"), role: "input", values: fold },
+    { name: stored.freeName("fold"), role: "input", values: fold },
     ...results
       .filter(({ path }) => path[0] !== "fit_error")
       .map(({ path, ...column }): PageColumn => column),

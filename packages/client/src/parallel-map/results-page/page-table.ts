@@ -1,7 +1,7 @@
 // `readPageTable` reads the table of a run into a `PageTable`: the JSON-compatible columns from which its HTML
 // report is built. Long values are shortened, and columns beyond the limit are left out.
 import { type Cell, type PageColumn, pageJson } from "@acme/protocol/dashboard";
-import { detailColumns, jsonText, type OpenTable, pythonText } from "@acme/runs";
+import { detailColumns, jsonText, type OpenTable, ownName, pythonText } from "@acme/runs";
 import { shortenMiddle } from "@acme/runtime/text";
 import { getOrInsert, groupBy, isWholeFloat, numberIn } from "@acme/runtime/values";
 import { reportLimits } from "./limits.js";
@@ -30,6 +30,11 @@ export class PageTable {
     return this.columns.filter(
       ({ values, ...column }) => column.role === role && values.some((one) => one !== values[0]),
     );
+  }
+
+  /** Returns a name for a column of ours that no other column has. */
+  freeName(name: string): string {
+    return ownName(name, new Set(this.columns.map((one) => one.name)));
   }
 
   /** Returns the size of a row in the report file. */

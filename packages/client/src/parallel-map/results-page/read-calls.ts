@@ -6,7 +6,7 @@ import { type CallState, errorFilePath, isLink, type OpenTable, type StoredRun }
 import { orElse } from "@acme/runtime/values";
 import { causeText, tracebackErrors } from "../report/error-causes.js";
 import { readJson } from "../status/records.js";
-import { areFits, type Fits, freeName, readFits, tracebackColumns } from "./fits.js";
+import { areFits, type Fits, readFits, tracebackColumns } from "./fits.js";
 import { PageTable, readPageTable } from "./page-table.js";
 import { type SearchRecord, summarizeSearch } from "./search.js";
 
@@ -36,7 +36,7 @@ export async function readPageCalls(
     const traceback = tracebacks.get(row);
     return (traceback ? tracebackErrors(traceback).cause : readCause(storedRun, call)) ?? null;
   });
-  const column: PageColumn = { name: freeName(table, "cause"), role: "fixed", values: causes };
+  const column: PageColumn = { name: table.freeName("cause"), role: "fixed", values: causes };
   return {
     table: causes.some(Boolean) ? new PageTable([...table.columns, column], table.notes) : table,
     innerErrors: causes,
