@@ -64,7 +64,10 @@ test.each([
   ['warnings != ""', [0, 1, 3]],
   ["status != failed", [0, 1, 2, 3]],
   ['"m forest"', [0, 3]],
-  ["99", []],
+  ["random forest", [0, 3]],
+  ["fore", [0, 3]],
+  ['"random" x > 7', [1]],
+  ["9 < x < 10", []],
   ["seed = 992", [1]],
 ])("%s selects %j", (text, rows) => {
   expect(select(study, text)).toEqual({ rows });
@@ -99,6 +102,21 @@ test.each([
   ["depth: 8", "depth is a column"],
   ["-svm", "-svm is not supported"],
   ["= 3", "lacks the name"],
+  ["8", "8 needs the name of a column, as in depth = 8"],
+  ['"14"', "as in x = 14"],
+  ["true", "as in scale = true"],
+  ["x = 7 and 8", "for a list, type x = 7, 8"],
+  ["model != svm and random forest", "type model != svm, random forest"],
+  ["warnings = A and B", "type warnings = A, B"],
+  ["x = 7, 0,5", "0,5 is ambiguous"],
+  ["x = 0, 5", "0, 5 is ambiguous"],
+  ["x = 7 and x = 8", "for either, type x = 7, 8"],
+  ["x < 7, x > 8", "no call has both x < 7 and x > 8"],
+  ["random", 'type model = random, or "random"'],
+  ["Val_Loss < 1", "type a comparison such as val loss = 0.3"],
+  ["warnings", "such as warnings != null"],
+  ["fore and x = 7", 'type "fore"'],
+  ["tree", "no cell has the text tree"],
 ])("%s is not understood", (text, problem) => {
   expect(select(study, text)).toEqual({ rows: [], problem: expect.stringContaining(problem) });
 });

@@ -1,19 +1,20 @@
 // Parses the text of the report's filter into conditions, or says what it does not understand.
 //
-//   adam  "out of memory"       words that some cell of the row contains
+//   adam  "out of memory"       words that some text of the row contains; filter-doubts.ts checks them
 //   loss < 0.1    8 ≤ x ≤ 14    comparisons, which begin or end with the name of a column
 //   depth = 3, 5  model != random forest or "svm"
 //
 // Spaces, commas and `and` separate conditions. Text without quotes must be a value of its column, which is
 // how `random forest` is told from `random` followed by the word `forest`.
 import { numberIn } from "@acme/runtime/values";
+import {
+  type Condition,
+  exampleFor,
+  isGrammar,
+  type Operator,
+  type Word,
+} from "./filter-conditions.js";
 import type { Column } from "./run.js";
-
-export type Operator = "<" | "<=" | ">" | ">=" | "=" | "!=";
-
-export type Condition =
-  | { readonly word: string }
-  | { readonly column: Column; readonly operator: Operator; readonly operands: readonly string[] };
 
 export type ParsedFilter =
   { readonly conditions: readonly Condition[] } | { readonly problem: string };
@@ -44,13 +45,14 @@ const quotedPattern = /^(?:"(?:[^"\\]|\\.)*"|“[^”]*”|'[^']*')(?=$|[\s,])/;
 /** The report ends a long list of inputs with an ellipsis, and puts `caused by` before a cause. */
 const separatorPattern = /^(?:[\s,]|(?:and|&&?|…|caused by)(?=$|\s))+/i;
 const alternativePattern = /^\s*(?:,\s*(?:or\s+)?|\sor\s+)/i;
-/** These would change the meaning of the filter, so searching for them as words would be a guess. */
-const unsupportedPattern = /^(?:or|not|in|is|between|like|contains|[|!~()]+)$/i;
 
 /** How many of a column's values a message lists. */
 const valuesListed = 5;
 
 const isEquality = (operator: Operator): boolean => operator === "=" || operator === "!=";
+
+/** Ignores what people vary in a name, and keeps its length. */
+const looseSpelling = (text: string): string => text.toLowerCase().replace(/[-_.]/g, " ");
 
 /** Parses one filter text, starting at `conditions`. Methods consume what they recognize from the start of `#rest`. */
 class FilterParser {
@@ -66,7 +68,7 @@ class FilterParser {
   conditions(): Condition[] {
     const conditions: Condition[] = [];
     for (this.#take(separatorPattern); this.#rest !== ""; this.#take(separatorPattern))
-      conditions.push(...(this.#comparisons() ?? [{ word: this.#word() }]));
+      conditions.push(...(this.#comparisons() ?? [this.#word()]));
     return conditions;
   }
 
@@ -91,27 +93,35 @@ class FilterParser {
     }
   }
 
-  #word(): string {
+  #word(): Word {
     const quoted = this.#quoted();
-    if (quoted !== undefined) return quoted;
-    // `converged`, `!scale` and `depth: 8` are meant as conditions.
-    const named = this.#columnAt(this.#rest.replace(/^[-!]/, ""), /^(?:$|[\s,:])/);
-    const word = this.#take(wordPattern);
-    if (named !== undefined && !this.#isCellText(word))
+    if (quoted !== undefined) return { word: quoted, isQuoted: true };
+    const [known = ""] = this.#columns
+      .flatMap((column) => knownTextAt(column, this.#rest) ?? [])
+      .sort((a, b) => b.length - a.length);
+    // `converged`, `!scale`, `Depth: 8` and `learning rate 0.1` are meant as conditions.
+    const spelling = looseSpelling(this.#rest.replace(/^[-!]/, ""));
+    const named = this.#columns.find(
+      ({ name }) =>
+        name.length > known.length &&
+        spelling.startsWith(looseSpelling(name)) &&
+        /^(?:$|[\s,:<>=≤≥≠!])/.test(this.#rest.replace(/^[-!]/, "").slice(name.length)),
+    );
+    if (named !== undefined)
       throw new NotUnderstood(
-        `${named.name} is a column: compare it with a value, or put it in quotes`,
+        `${named.name} is a column: type a comparison such as ${exampleFor(named)}, or put the text in quotes`,
       );
-    if (word === undefined) throw new NotUnderstood(`${this.#rest} lacks the name of a column`);
+    if (known === "") checkCommaInNumber(this.#rest);
+    const word = known || wordPattern.exec(this.#rest)?.[0];
+    if (word === undefined)
+      throw new NotUnderstood(`${this.#rest} lacks the name of a column; type one before it`);
+    this.#rest = this.#rest.slice(word.length);
     if (operatorPattern.test(this.#rest))
       throw new NotUnderstood(
-        `there is no column ${word}; to search for such text, put it in quotes`,
+        `there is no column ${word}; begin with one of the table's columns, or put the text in quotes`,
       );
     if (/^["“]/.test(word)) throw new NotUnderstood(`the quote in ${word} is not closed`);
-    if (unsupportedPattern.test(word) || /^[-!]\p{L}/u.test(word))
-      throw new NotUnderstood(
-        `${word} is not supported here; write x = 1, 2 or x != 1, or put it in quotes`,
-      );
-    return word;
+    return { word, isQuoted: false };
   }
 
   #isCellText(word = ""): boolean {
@@ -157,7 +167,6 @@ class FilterParser {
   }
 
   #operands(column: Column, operator: Operator): string[] {
-    checkCommaInNumber(column, operator, this.#rest);
     const operands = [this.#operand(column, operator)];
     while (isEquality(operator) && this.#takeAlternative(column, operands.at(-1)))
       operands.push(this.#operand(column, operator));
@@ -167,7 +176,7 @@ class FilterParser {
     // Another word could be the unit of a number, or the rest of a mistyped text.
     const [word = ""] = wordPattern.exec(next) ?? [];
     const isWord = numberIn(operands.at(-1)) !== undefined && this.#isCellText(word);
-    if (isWord || unsupportedPattern.test(word)) return operands;
+    if (isWord || isGrammar(word)) return operands;
     throw new NotUnderstood(
       `it is unclear whether ${word || next} belongs to the value of ${column.name}; ` +
         "use quotes, or join conditions with and",
@@ -191,6 +200,8 @@ class FilterParser {
 
   #operand(column: Column, operator: Operator): string {
     const known = this.#rest.startsWith('"') ? undefined : knownTextAt(column, this.#rest);
+    if (!known?.includes(",") && !(isEquality(operator) && isList(column, this.#rest)))
+      checkCommaInNumber(this.#rest);
     if (known !== undefined) {
       this.#rest = this.#rest.slice(known.length);
       if (!isEquality(operator)) checkOperand(column, operator, known);
@@ -199,7 +210,10 @@ class FilterParser {
     const quoted = this.#quoted();
     if (quoted !== undefined && isEquality(operator)) return quoted;
     const operand = quoted ?? this.#take(wordPattern);
-    if (operand === undefined) throw new NotUnderstood(`${column.name} ${operator} needs a value`);
+    if (operand === undefined)
+      throw new NotUnderstood(
+        `${column.name} ${operator} needs a value, as in ${exampleFor(column)}`,
+      );
     checkOperand(column, operator, operand);
     return operand;
   }
@@ -223,22 +237,34 @@ function checkOperand(column: Column, operator: Operator, operand: string): void
     const examples = [...texts].slice(0, valuesListed).join(", ");
     const more = texts.size > valuesListed ? ", …" : "";
     throw new NotUnderstood(
-      `${name} is never ${operand}${examples && `; it has ${examples}${more}`}`,
+      `${name} is never ${operand}; ${examples ? `it has ${examples}${more}` : `type a comparison such as ${exampleFor(column)}`}`,
     );
   }
   const number = numberIn(operand);
   const canBeOrdered =
     number === undefined ? !column.hasNumbers && texts.size > 0 : column.hasNumbers;
   if (!canBeOrdered || Number.isNaN(number))
-    throw new NotUnderstood(`the values of ${name} cannot be ordered against ${operand}`);
+    throw new NotUnderstood(
+      `the values of ${name} cannot be ordered against ${operand}; type a comparison such as ${exampleFor(column)}`,
+    );
 }
 
-/** `0,5` and `1,000` are lists only where they cannot be meant as one number. */
-function checkCommaInNumber(column: Column, operator: Operator, rest: string): void {
-  const [text] = /^[-+]?\d+(?:,\d+)+/.exec(rest) ?? [];
-  if (text === undefined || knownTextAt(column, rest)?.includes(",")) return;
-  const readings = [text.replace(",", "."), /,\d{3}$/.test(text) ? text.replaceAll(",", "") : text];
-  if (isEquality(operator) && !readings.some((one) => column.numbers?.includes(Number(one))))
-    return;
-  throw new NotUnderstood(`${text} is ambiguous: write numbers without commas, and lists as 1, 2`);
+/** A comma between digits, unless a comparison such as `8 < x` begins after a space. */
+const commaInNumberPattern = /^[-+]?\d+(?:,\d+|, \d+(?![\d.e-]*\s*[<>≤≥]))/;
+
+/** `0,5` and `1,000` are lists only where they cannot be meant as one number of the column. */
+function isList({ numbers }: Column, rest: string): boolean {
+  const [, first = "", space, second = ""] = /^([-+]?\d+),( ?)(\d+)(?![\d.])/.exec(rest) ?? [];
+  const has = (text: string) => numbers?.includes(Number(text)) === true;
+  if (space === " " && (has(first) || has(second))) return true;
+  const [thousands = "NaN"] = /^[-+]?\d+(?:,\d{3})+/.exec(rest) ?? [];
+  return !has(`${first}.${second}`) && !has(thousands.replaceAll(",", ""));
+}
+
+function checkCommaInNumber(rest: string): void {
+  const [text] = commaInNumberPattern.exec(rest) ?? [];
+  if (text === undefined) return;
+  throw new NotUnderstood(
+    `${text} is ambiguous: type numbers as 0.5 or 1000, and a list as x = 1, 2`,
+  );
 }

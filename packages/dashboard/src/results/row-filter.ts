@@ -4,7 +4,9 @@
 import type { Cell, PageColumn, Repetitions } from "@acme/protocol/dashboard";
 import { roundedText } from "@acme/runtime/text";
 import { compareKeys, groupBy, numberIn, toSortKey } from "@acme/runtime/values";
-import { type Condition, type Operator, parseFilter } from "./filter-parser.js";
+import type { Condition, Operator, RowTest } from "./filter-conditions.js";
+import { doubtAbout, wordTest } from "./filter-doubts.js";
+import { parseFilter } from "./filter-parser.js";
 import { booleanIn, type Column, isMissingWord, type Run } from "./run.js";
 
 export interface Filter {
@@ -23,13 +25,15 @@ export interface Selection {
   readonly problem?: string;
 }
 
-type RowTest = (row: number) => boolean;
 type CellTest = (cell: Cell) => boolean;
 
 export function filterRows(run: Run, { text, status }: Filter): Selection {
   const parsed = parseFilter(text, run.columns);
   if ("problem" in parsed) return { rows: [], problem: parsed.problem };
-  const tests = parsed.conditions.map((condition) => rowTest(run, condition));
+  const { conditions } = parsed;
+  const tests = conditions.map((condition) => rowTest(run, condition));
+  const problem = doubtAbout(run, conditions, tests);
+  if (problem !== undefined) return { rows: [], problem };
   const statuses = run.column("status").values;
   if (status !== "") tests.push((row) => statuses[row] === status);
   return {
@@ -39,7 +43,7 @@ export function filterRows(run: Run, { text, status }: Filter): Selection {
 }
 
 function rowTest(run: Run, condition: Condition): RowTest {
-  if ("word" in condition) return wordTest(run, condition.word.toLowerCase());
+  if ("word" in condition) return wordTest(run, condition.word);
   const { column, operator, operands } = condition;
   if (operator !== "=" && operator !== "!=")
     return orderTest(column, operator, operands[0] as string);
@@ -48,19 +52,7 @@ function rowTest(run: Run, condition: Condition): RowTest {
     column.partsAt(row).some((cell) => tests.some((test) => test(cell))) === (operator === "=");
 }
 
-function wordTest({ columns }: Run, word: string): RowTest {
-  const number = numberIn(word);
-  // The digits of seeds would match by chance.
-  const searched = columns.filter(({ detail }) => detail === undefined || detail === "warnings");
-  const containsWord = (cell: Cell | undefined) =>
-    isShownAs(cell, number) ||
-    String(cell ?? "")
-      .toLowerCase()
-      .includes(word);
-  return (row) => searched.some(({ values }) => containsWord(values[row]));
-}
-
-const isShownAs = (cell: Cell | undefined, number: number | undefined): boolean =>
+const isShownAs = (cell: Cell, number: number): boolean =>
   typeof cell === "number" && Number(roundedText(cell)) === number;
 
 /**

@@ -69,7 +69,6 @@ test.each([
   ["decay != 1e-5", [0, 2]],
   ["decay >= 1e-5", [1, 2]],
   ["decay < 1e-5", [0]],
-  ["1e-5", [1]],
   ["lr = 0.00316228", [1]],
   ["lr = 0.0031622776601683794", [1]],
   ["lr > 0.00316227", [1, 2]],
@@ -91,7 +90,6 @@ test.each([
   ["p = 0.05", [1]],
   ["p != 0.05", [0, 2]],
   ["p > 0.05", [2]],
-  ["0.05", [0, 1, 2]],
 ])("the filter %s handles results that are all shown as 0.05", (text, rows) => {
   expect(filterRows(nearLimit, { text, status: "" }).rows).toEqual(rows);
 });
