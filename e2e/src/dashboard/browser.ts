@@ -42,3 +42,18 @@ export async function textOf(page: Page, selector = "body"): Promise<string> {
   const text = await element.innerText();
   return text.replace(/\s+/g, " ");
 }
+
+/** The tick labels of charts and legends that stick out of their picture, or lie on another label. */
+export const unreadableLabels = (page: Page): Promise<string[]> =>
+  page.evaluate(`[...document.querySelectorAll("svg")].flatMap((svg) => {
+    const frame = svg.getBoundingClientRect();
+    const labels = [...svg.querySelectorAll('[aria-label$="tick label"] text, .tick text')]
+      .map((label) => ({ label, box: label.getBoundingClientRect() }))
+      .filter(({ box }) => box.width > 0);
+    const overlap = (a, b) => a.left < b.right && b.left < a.right && Math.abs(a.top - b.top) < 4;
+    const isTurned = (label) => label.getAttribute("transform")?.includes("rotate");
+    return labels
+      .filter(({ label, box }) => box.left < frame.left - 1 || box.right > frame.right + 1 ||
+        (!isTurned(label) && labels.some((other) => other.label !== label && overlap(box, other.box))))
+      .map(({ label }) => label.textContent);
+  })`);

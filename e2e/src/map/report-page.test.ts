@@ -67,7 +67,7 @@ it("a detached run writes a report, which sorts, filters and plots", async (cont
   expect(readFileSync(await download.path(), "utf8")).toMatch(
     /^call,lr,.*\n3,0.2,'=1\+1,4.2,-4,done,.*\n1,.*\n$/,
   );
-  await page.getByLabel("Search calls").fill("no such word");
+  await page.getByLabel("Search calls").fill('"no such word"');
   await page.getByText("No call matches").waitFor();
   await page.getByLabel("Search calls").fill("IMG");
   await page.getByLabel("Status", { exact: true }).first().selectOption("failed");
@@ -110,15 +110,15 @@ it("averages over seeds, and draws spectra against their frequencies", async (co
   const { stdout } = await acme.run("results", "out", "--report");
   const page = await browser.open(pathToFileURL(stdout).href);
   expect(await textOf(page, ".extremes")).toContain(
-    "Lowest mean loss: 4 ± 13 with eyes = closed (only 2 of 3 calls)",
+    "Not counted: 4 ± 13 with eyes = closed, since 1 of 3 calls gave NaN.",
   );
   const labels = (panel: string) =>
     page.locator(`${panel} [aria-label="x-axis tick label"] text`).allTextContents();
   await expect.poll(() => labels(".plots")).toEqual(["open", "closed"]);
-  await expect.poll(async () => (await labels(".arrays")).map(Number).at(-1)).toBe(12);
-  expect(await page.locator(".arrays h3").allInnerTexts()).toEqual([
-    expect.stringMatching(/power .*against freqs/i),
-  ]);
+  await page.getByLabel("Axis of power").selectOption("freqs");
+  await expect
+    .poll(() => labels('[aria-label="power of each call"]'))
+    .toEqual(["8", "9", "10", "11", "12"]);
   const extremes = () => textOf(page, ".extremes");
   await page.getByLabel("Search calls").fill("eyes = open");
   await expect.poll(extremes).toContain("Lowest mean loss: 6 ± 11 with eyes = open (3 calls)");

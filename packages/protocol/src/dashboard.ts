@@ -23,6 +23,7 @@ export {
   type Cell,
   type FailureGroup,
   type ImageLayout,
+  type LeftOutReason,
   type Mean,
   type NoBestReason,
   type PageColumn,

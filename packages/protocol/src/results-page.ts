@@ -14,6 +14,8 @@ export interface ResultsPage {
   readonly counts: { readonly done: number; readonly failed: number; readonly missing: number };
   readonly totalSeconds: number;
   readonly warnings: readonly string[];
+  /** Says which calls showed warnings of their own, if any did. */
+  readonly warnedCalls?: string | undefined;
   readonly advice: readonly string[];
   readonly notes: readonly string[];
   /** The columns of the results table. The first has the calls' numbers. */
@@ -38,7 +40,7 @@ export interface ResultsPage {
 
 export interface PageColumn {
   /** Which of the table's last columns this is. Its name may have a prefix. */
-  readonly detail?: "position" | "seed" | "seed31" | "warnings" | undefined;
+  readonly detail?: "position" | "seed" | "seed31" | "warnings" | "cause" | undefined;
   readonly name: string;
   /** `fixed` columns are in every table, for example `call`, `status` and `seconds`. */
   readonly role: "input" | "result" | "fixed";
@@ -63,7 +65,11 @@ export interface Mean {
   /** Half the width of the 95 % confidence interval. Null for fewer than two values. */
   readonly margin: number | null;
   readonly count: number;
+  /** How many calls the mean leaves out, by reason. Absent if it has all. */
+  readonly leftOut?: Readonly<Partial<Record<LeftOutReason, number>>>;
 }
+
+export type LeftOutReason = "failed" | "unfinished" | "infinite" | "nan" | "empty";
 
 /** A search of scikit-learn, whose calls fit each candidate to each fold. */
 export interface Search {
@@ -120,10 +126,16 @@ export interface ArrayPreview {
   readonly image?: ImageLayout;
   /** For a curve, the original index of each value. */
   readonly indexes?: readonly number[];
-  /** The values at `indexes` of another array, which is monotonic and the same in all previewed calls. */
-  readonly axis?: { readonly name: string; readonly values: readonly number[] } | undefined;
+  /** What a curve can be drawn against: other arrays that are monotonic and the same in all previewed calls. */
+  readonly axes?: readonly CurveAxis[] | undefined;
   /** Non-finite values are null. */
   readonly values: readonly (number | null)[];
+}
+
+export interface CurveAxis {
+  readonly name: string;
+  /** Its values at the curve's `indexes`. */
+  readonly values: readonly number[];
 }
 
 export interface ImageLayout {
@@ -132,6 +144,8 @@ export interface ImageLayout {
   readonly height: number;
   /** The width of the original picture divided by its height. */
   readonly aspect: number;
+  /** The rows and columns of the largest block that a pixel is the mean of. Absent if nothing was averaged. */
+  readonly block?: readonly [rows: number, columns: number];
   /** The bytes of a colour image in base64, four per pixel. It has no `values`. */
   readonly rgba?: string;
   /** How the array was read, such as `RGB` or `its first slice`. */
@@ -139,14 +153,10 @@ export interface ImageLayout {
 }
 
 export interface FailureGroup {
-  /** The error of the group's first call. */
-  readonly error: string;
-  /** The errors that led to it, one per line. */
-  readonly cause?: string | undefined;
-  /** True if all calls in the group have exactly this error text and cause. */
+  /** True if all calls in the group have exactly the same error text and cause. */
   readonly isVerbatim: boolean;
   readonly count: number;
-  /** The numbers of the group's first few calls. */
+  /** The numbers of those of its calls that are in the table. There is at least one. */
   readonly calls: readonly number[];
   /** Conditions that all calls in the group meet, such as `depth = 7` or `lr ≥ 0.3`. */
   readonly common: readonly string[];

@@ -8,9 +8,10 @@ import { useMemo, useState } from "preact/hooks";
 import { count } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
 import { Chart } from "./chart.js";
-import { Images, isStretched } from "./images.js";
+import { blockText, Images, isStretched } from "./images.js";
+import { numberAxis } from "./number-scales.js";
 import { ColumnSelect, filteredText } from "./plots.js";
-import { colourByColumn, maxColourLevels, numberAxis } from "./result-charts.js";
+import { colourByColumn, maxColourLevels } from "./result-charts.js";
 import type { Column, OpenCall, Run } from "./run.js";
 
 /** Curves with at most this many points get markers, so that a point between two gaps is visible. */
@@ -91,14 +92,14 @@ const groupPreviews = (previews: readonly ArrayPreview[]) => [
 
 function Group(props: Props) {
   const { previews } = props;
-  const [{ name, shape, image, axis }] = previews as [ArrayPreview];
+  const [{ name, shape, image }] = previews as [ArrayPreview];
   const haveSameShape = previews.every((one) => String(one.shape) === String(shape));
   const details = [
     haveSameShape ? `${shape.join(" × ")} values` : "of different shapes",
     ...new Set(previews.flatMap((one) => one.image?.notes ?? [])),
+    blockText(previews),
     previews.some((one) => one.image && isStretched(one.image)) && "stretched to be visible",
     previews.some(({ values }) => values.includes(null)) && "blank where NaN or infinite",
-    axis && `against ${axis.name}, which looks like its axis`,
     props.open && count(previews.length, "call"),
   ];
   return (
@@ -119,14 +120,17 @@ function defaultColourColumn({ inputs, calls, page }: Run): Column {
 
 function Curves({ run, previews, open }: Props) {
   const [colourBy, setColourBy] = useState<Column | undefined>(() => defaultColourColumn(run));
-  // Curves of different lengths may have different axes.
-  const axisName = previews[0]?.axis?.name;
-  const hasAxis = axisName !== undefined && previews.every(({ axis }) => axis?.name === axisName);
+  const [chosenAxis, setChosenAxis] = useState("");
+  // Curves of different lengths have different axes.
+  const axisNames = (previews[0]?.axes ?? [])
+    .map(({ name }) => name)
+    .filter((name) => previews.every(({ axes }) => axes?.some((axis) => axis.name === name)));
+  const axisName = axisNames.find((name) => name === chosenAxis);
   const options = (width: number): Plot.PlotOptions => {
     const colour = colourBy && previews.length > 1 ? colourByColumn(colourBy) : null;
-    const points = previews.flatMap(({ call, indexes = [], values, axis }) => {
+    const points = previews.flatMap(({ call, indexes = [], values, axes }) => {
       const row = run.rowOf(call) as number;
-      const xs = hasAxis && axis ? axis.values : indexes;
+      const xs = axes?.find(({ name }) => name === axisName)?.values ?? indexes;
       return values.map((y, at) => ({ row, x: xs[at], y: y ?? NaN, colour: colour?.at(row) }));
     });
     const title = ({ row }: { row: number }) => `${run.callName(row)}\n${run.inputsText(row)}`;
@@ -135,7 +139,14 @@ function Curves({ run, previews, open }: Props) {
       height: Math.min(300, 0.6 * width),
       marginLeft: 56,
       marginBottom: 36,
-      x: { label: hasAxis ? axisName : "index", labelArrow: false },
+      x: {
+        label: axisName ?? "index",
+        labelArrow: false,
+        ...numberAxis(
+          points.map(({ x }) => x as number),
+          { mayBeLog: false },
+        ),
+      },
       y: { label: null, grid: true, ...numberAxis(points.map(({ y }) => y)) },
       ...(colour && { color: colour.scale }),
       marks: [
@@ -150,13 +161,37 @@ function Curves({ run, previews, open }: Props) {
   };
   return (
     <div class="one-chart">
-      {open && run.inputs.length > 1 ? (
-        <ColumnSelect label="Colour by" of={run.inputs} chosen={colourBy} onChange={setColourBy} />
-      ) : null}
+      <div class="tools">
+        {axisNames.length > 0 && (
+          <label>
+            Draw against{" "}
+            <select
+              aria-label={`Axis of ${previews[0]?.name}`}
+              value={axisName ?? ""}
+              onChange={({ currentTarget }) => setChosenAxis(currentTarget.value)}
+            >
+              <option value="">the index</option>
+              {axisNames.map((name) => (
+                <option key={name} value={name}>
+                  {name}
+                </option>
+              ))}
+            </select>
+          </label>
+        )}
+        {open && run.inputs.length > 1 ? (
+          <ColumnSelect
+            label="Colour by"
+            of={run.inputs}
+            chosen={colourBy}
+            onChange={setColourBy}
+          />
+        ) : null}
+      </div>
       <Chart
         label={`${previews[0]?.name} of each call`}
         options={options}
-        of={[previews, colourBy]}
+        of={[previews, colourBy, axisName]}
         {...(open && { open })}
       />
     </div>

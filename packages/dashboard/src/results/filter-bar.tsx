@@ -34,9 +34,11 @@ export function FilterBar({ run, filter, selection: { rows, problem }, onFilter 
         ))}
       </select>
       <output class={problem === undefined ? "soft" : "failed"}>
-        {problem === undefined
-          ? `${number(rows.length)} of ${count(run.rows.length, "call")}`
-          : `The filter was not understood: ${problem}`}
+        <span>
+          {problem === undefined
+            ? `${number(rows.length)} of ${count(run.rows.length, "call")}`
+            : `The filter was not understood: ${problem}`}
+        </span>
       </output>
     </search>
   );

@@ -30,7 +30,9 @@ export function doubtAbout(
 
 /** Seeds and positions are left out, since nobody means them without naming them. */
 const searchedColumns = ({ columns }: Run): Column[] =>
-  columns.filter(({ detail }) => detail === undefined || detail === "warnings");
+  columns.filter(
+    ({ detail }) => detail === undefined || detail === "warnings" || detail === "cause",
+  );
 
 /** Numbers are not searched, since their digits would match by chance. */
 export function wordTest(run: Run, word: string): RowTest {

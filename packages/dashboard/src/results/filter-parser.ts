@@ -118,7 +118,7 @@ class FilterParser {
     this.#rest = this.#rest.slice(word.length);
     if (operatorPattern.test(this.#rest))
       throw new NotUnderstood(
-        `there is no column ${word}; begin with one of the table's columns, or put the text in quotes`,
+        `there is no column ${word}; type one of those in the table, or put the text in quotes`,
       );
     if (/^["“]/.test(word)) throw new NotUnderstood(`the quote in ${word} is not closed`);
     return { word, isQuoted: false };

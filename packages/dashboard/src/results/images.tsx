@@ -4,7 +4,9 @@ import type { ArrayPreview, ImageLayout } from "@acme/protocol/dashboard";
 import * as Plot from "@observablehq/plot";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { colourRange } from "./colour-scale.js";
+import { rampOptions } from "./number-scales.js";
 import type { OpenCall, Run } from "./run.js";
+import { thinLabels } from "./tick-labels.js";
 
 /** The number of images shown before the user clicks "Show all". */
 const maxImages = 16;
@@ -15,6 +17,14 @@ const maxLogRatio = 1e12;
 
 export const isStretched = ({ aspect }: ImageLayout): boolean =>
   Math.max(aspect, 1 / aspect) > maxAspect;
+
+/** Says that the pixels of images are means, if they are. */
+export function blockText(previews: readonly ArrayPreview[]): string | undefined {
+  const blocks = previews.flatMap(({ image }) => (image?.block ? [image.block] : []));
+  if (blocks.length === 0) return undefined;
+  const sides = [0, 1].map((side) => Math.max(...blocks.map((block) => block[side] as number)));
+  return `shown as means of blocks of up to ${sides.join(" × ")}`;
+}
 
 const scaleNames = ["linear", "linear without outliers", "logarithmic"] as const;
 type ScaleName = (typeof scaleNames)[number];
@@ -51,7 +61,7 @@ export function Images(props: { run: Run; previews: readonly ArrayPreview[]; ope
     <>
       {sorted.length === 0 ? null : (
         <div class="tools">
-          <Legend color={color} />
+          <Legend color={color} hasMeans={blockText(previews) !== undefined} />
           <select
             aria-label="Colour scale"
             value={scaleName}
@@ -95,13 +105,17 @@ export function Images(props: { run: Run; previews: readonly ArrayPreview[]; ope
   );
 }
 
-function Legend({ color }: { color: Plot.ScaleOptions }) {
+function Legend({ color, hasMeans }: { color: Plot.ScaleOptions; hasMeans: boolean }) {
   const host = useRef<HTMLDivElement>(null);
   useEffect(() => {
-    host.current?.replaceChildren(
-      Plot.legend({ color, ticks: 4, tickFormat: "~g", marginLeft: 16, marginRight: 16 }),
-    );
-  }, [color]);
+    const legend = Plot.legend({
+      color,
+      ...rampOptions(color.type === "log", color.domain as number[]),
+      ...(hasMeans && { label: "mean of a block" }),
+    });
+    host.current?.replaceChildren(legend);
+    thinLabels(legend);
+  }, [color, hasMeans]);
   return <div ref={host} />;
 }
 

@@ -22,13 +22,13 @@ function Report({ run }: { run: Run }) {
   const isFiltered = rows !== run.rows;
   return (
     <main class="report">
-      <Summary run={run} />
+      <Summary run={run} onFilter={(text) => setFilter({ ...noFilter, text })} />
       <FilterBar run={run} filter={filter} selection={selection} onFilter={setFilter} />
       <SteadyHeight isFiltered={isFiltered}>
         <Plots run={run} rows={rows} open={open} />
         <Arrays run={run} rows={rows} open={open} />
+        <Failures run={run} rows={rows} open={open} />
       </SteadyHeight>
-      <Failures run={run} open={open} />
       <SteadyHeight isFiltered={isFiltered}>
         <RowsTable run={run} selection={selection} open={open} />
       </SteadyHeight>

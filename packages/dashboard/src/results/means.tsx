@@ -1,100 +1,49 @@
 // A map may repeat each combination of inputs (a "setting") several times. The component `Means` shows a result's
-// mean for each setting: the lowest and highest, and a chart with confidence intervals. `meansChart` chooses
-// between curves, a heat map and a ranking. The means were computed over all calls when the report was written.
-import type { Mean, Repetitions } from "@acme/protocol/dashboard";
-import { shortenMiddle } from "@acme/runtime/text";
+// mean for each setting: the lowest and highest, a chart with confidence intervals if one or two inputs vary, and the
+// ranking. The means were computed over all calls when the report was written.
+import type { Repetitions } from "@acme/protocol/dashboard";
 import * as Plot from "@observablehq/plot";
 import { useMemo } from "preact/hooks";
 import { count } from "../shell/formats.js";
 import { Chart } from "./chart.js";
+import { numberAxis } from "./number-scales.js";
 import { isGrid } from "./plot-choice.js";
-import {
-  charPx,
-  colourByColumn,
-  gridChart,
-  levelAxis,
-  numberAxis,
-  tickText,
-} from "./result-charts.js";
-import { Column, cellText, inputsText } from "./run.js";
+import { Ranking } from "./ranking.js";
+import { charPx, colourByColumn, gridChart, levelAxis } from "./result-charts.js";
+import { Column } from "./run.js";
+import { describeSettings, type Setting, sortSettings } from "./settings.js";
 
 /** With more values of the second input, a heat map is easier to read than a curve for each. */
 const maxCurves = 5;
-/** A ranking shows this many settings from each end. */
-const maxRanks = 12;
+/** Up to this many long names get a row each. */
+const maxRows = 24;
 
 /** The means of the result `name`. Each column in `inputs` has one value per setting, at the setting's index `at`. */
 export interface Summary {
   readonly name: string;
   readonly inputs: readonly Column[];
-  readonly settings: readonly ReturnType<typeof describeSetting>[];
-}
-
-/** Rounds a mean to the second significant digit of its margin, since further digits are noise. */
-function roundToMargin(mean: number, margin: number | null): number {
-  if (!margin || mean === 0) return mean;
-  const exponentOf = (value: number) => Math.floor(Math.log10(Math.abs(value)));
-  const digits = exponentOf(mean) - exponentOf(margin) + 2;
-  return Number(mean.toPrecision(Math.min(Math.max(digits, 2), 15)));
-}
-
-function describeSetting(
-  { mean, margin, count: valueCount }: Mean,
-  at: number,
-  callCount: number,
-  label: string,
-) {
-  const value = mean ?? Number.NaN;
-  const interval = margin === null ? "" : ` ± ${tickText(Number(margin.toPrecision(2)))}`;
-  const text = mean === null ? "no value" : cellText(roundToMargin(mean, margin)) + interval;
-  const basis = `${valueCount < callCount ? `only ${valueCount} of ` : ""}${count(callCount, "call")}`;
-  const [low, high] = [value - (margin ?? 0), value + (margin ?? 0)];
-  return {
-    at,
-    label,
-    value,
-    low,
-    high,
-    text,
-    basis,
-    note: valueCount < callCount ? "*" : "",
-    title: `${label}\n${text} (${basis})`,
-  };
+  readonly settings: readonly Pick<Setting, "at" | "value" | "low" | "high" | "note" | "title">[];
 }
 
 export function Means({ of, name }: { of: Repetitions; name: string }) {
-  const summary = useMemo((): Summary => {
+  const summary = useMemo(() => {
     const inputs = of.inputs.map((column) => new Column(column));
-    const { means = [] } = of.results.find((one) => one.name === name) ?? {};
-    return {
-      name,
-      inputs,
-      settings: means.map((mean, at) =>
-        describeSetting(mean, at, of.calls[at] ?? 0, inputsText(inputs, at)),
-      ),
-    };
+    return { name, inputs, settings: describeSettings(of, inputs, name) };
   }, [of, name]);
   const { inputs, settings } = summary;
-  const sorted = rankSettings(summary);
-  const extremes =
-    inputs.length === 0
-      ? { Mean: sorted[0] }
-      : { "Lowest mean": sorted[0], "Highest mean": sorted.at(-1) };
-  const incompleteCount = settings.filter(({ note }) => note !== "").length;
+  const incompleteCount = settings.filter(({ isComplete }) => !isComplete).length;
   return (
     <>
       <ul class="extremes">
-        {Object.entries(extremes).map(
-          ([title, one]) =>
-            one && (
-              <li key={title}>
-                {title} {name}: <b>{one.text}</b> {one.label && `with ${one.label} `}({one.basis})
-                {tiesText(sorted.filter(({ value }) => value === one.value).length, "setting")}
-              </li>
-            ),
+        {inputs.length === 0 ? (
+          <li>
+            Mean {name}: <b>{settings[0]?.text}</b> ({settings[0]?.basis})
+          </li>
+        ) : (
+          <ExtremeMeans name={name} settings={settings} />
         )}
       </ul>
-      {inputs.length === 0 ? null : (
+      {hasChart(inputs) && (
         <div class="one-chart">
           <Chart
             label={`mean ${name} of each setting`}
@@ -103,6 +52,7 @@ export function Means({ of, name }: { of: Repetitions; name: string }) {
           />
         </div>
       )}
+      {inputs.length > 0 && <Ranking {...summary} />}
       <p class="soft">
         Intervals are 95 % confidence intervals of the mean, if the repetitions are independent.
         {incompleteCount > 0 &&
@@ -114,23 +64,46 @@ export function Means({ of, name }: { of: Repetitions; name: string }) {
   );
 }
 
+/** Names the lowest and highest of the complete settings, and any other that would have taken their place. */
+function ExtremeMeans({ name, settings }: { name: string; settings: readonly Setting[] }) {
+  if (!settings.some(({ isComplete }) => isComplete))
+    return <li>No setting has a value of {name} for all its calls, so none is named or ranked.</li>;
+  return (["lowest", "highest"] as const).map((end) => {
+    const { ranked, unranked } = sortSettings(settings, end);
+    const [first, other] = [ranked[0] as Setting, unranked[0]];
+    const isBeyond = other && (other.value - first.value) * (end === "lowest" ? -1 : 1) > 0;
+    return (
+      <li key={end}>
+        {end === "lowest" ? "Lowest" : "Highest"} mean {name}: <b>{first.text}</b> with{" "}
+        {first.label} ({first.basis})
+        {tiesText(ranked.filter(({ value }) => value === first.value).length, "setting")}
+        {isBeyond && (
+          <span class="passed-over warn">
+            Not counted: {other.text} with {other.label}, since {other.basis}.
+          </span>
+        )}
+      </li>
+    );
+  });
+}
+
 export const tiesText = (tiedCount: number, noun: string): string =>
   tiedCount > 1 ? `, tied with ${count(tiedCount - 1, `other ${noun}`)}` : "";
 
-const rankSettings = ({ settings }: Summary) =>
-  settings.filter(({ value }) => !Number.isNaN(value)).sort((a, b) => a.value - b.value);
+/** The filter may leave an input with a single value. The input with the most values comes first. */
+const varyingInputs = (inputs: readonly Column[]): Column[] =>
+  inputs.filter(({ varies }) => varies).sort((a, b) => b.levels.length - a.levels.length);
 
+/** Whether one input, or a grid of two, tells the settings apart. */
+export function hasChart(inputs: readonly Column[]): boolean {
+  const [x, y, third] = varyingInputs(inputs);
+  return x !== undefined && third === undefined && (y === undefined || isGrid(x, y));
+}
+
+/** Chooses between curves, rows and a heat map, for inputs that pass `hasChart`. */
 export function meansChart(summary: Summary, width: number): Plot.PlotOptions {
-  // The filter may leave an input with a single value.
-  const [x, y, third] = summary.inputs
-    .filter(({ varies }) => varies)
-    .sort((a, b) => b.levels.length - a.levels.length);
-  if (x === undefined || third !== undefined || (y && !isGrid(x, y)))
-    return rankingChart(summary, width);
-  if (y === undefined && hasLongNames(x, width)) {
-    const rows = summary.settings.map((one) => ({ ...one, y: String(x.values[one.at]) }));
-    return rowsChart(summary, rows, width);
-  }
+  const [x, y] = varyingInputs(summary.inputs) as [Column, Column?];
+  if (y === undefined && hasLongNames(x, width)) return rowsChart(summary, x, width);
   if (y === undefined || y.levels.length <= maxCurves) return curvesChart(summary, x, y, width);
   const cells = summary.settings.map((one) => ({
     ...one,
@@ -143,7 +116,7 @@ export function meansChart(summary: Summary, width: number): Plot.PlotOptions {
 /** Whether the names of an input do not fit side by side, and are few enough to get a row each. */
 const hasLongNames = ({ numbers, levels }: Column, width: number): boolean =>
   numbers === null &&
-  levels.length <= 2 * maxRanks &&
+  levels.length <= maxRows &&
   levelAxis(levels.map(String), width - 80).axis.tickRotate !== 0;
 
 const meanAxis = ({ name, settings }: Summary): Plot.ScaleOptions => ({
@@ -202,34 +175,22 @@ function curvesChart(
   };
 }
 
-function rankingChart(summary: Summary, width: number): Plot.PlotOptions {
-  const ranked = rankSettings(summary).map((one, rank) => ({
-    ...one,
-    y: `${rank + 1}. ${one.label}`,
-  }));
-  const shown = ranked.filter((_, rank) => rank < maxRanks || rank >= ranked.length - maxRanks);
-  return rowsChart(summary, shown, width);
-}
-
-/** Draws one row for each setting, with its label `y` on the left. */
-function rowsChart(
-  summary: Summary,
-  shown: readonly (Summary["settings"][number] & { readonly y: string })[],
-  width: number,
-): Plot.PlotOptions {
+/** Draws one row for each setting. Names are wrapped, since shortened ones could look alike. */
+function rowsChart(summary: Summary, input: Column, width: number): Plot.PlotOptions {
+  const shown = summary.settings.map((one) => ({ ...one, y: String(input.values[one.at]) }));
   const channels = { x: "value", y: "y" };
-  const chars = Math.min(
-    Math.floor(width / 2 / charPx),
-    Math.max(0, ...shown.map(({ y }) => y.length)),
-  );
+  const longest = Math.max(...shown.map(({ y }) => y.length));
+  const chars = Math.min(Math.floor(width / 2 / charPx), longest);
+  const lineBreaks = new RegExp(`.{${chars}}(?=.)`, "gu");
   return {
+    height: 70 + shown.length * (8 + 12 * Math.ceil(longest / chars)),
     marginLeft: chars * charPx + 16,
     marginBottom: 42,
     x: meanAxis(summary),
     y: {
       label: null,
       domain: shown.map(({ y }) => y),
-      tickFormat: (label: string) => shortenMiddle(label, chars),
+      tickFormat: (label: string) => label.replace(lineBreaks, "$&\n"),
     },
     marks: [
       Plot.ruleY(shown, { y: "y", x1: "low", x2: "high", stroke: "var(--done)" }),

@@ -5,7 +5,8 @@ import { inputText, shortenMiddle } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import * as Plot from "@observablehq/plot";
 import { colourRange } from "./colour-scale.js";
-import { downsample, isLogarithmic } from "./plot-choice.js";
+import { numberAxis, rampOptions } from "./number-scales.js";
+import { downsample } from "./plot-choice.js";
 import { type Column, cellText, type Run } from "./run.js";
 
 export interface ChartInput {
@@ -56,16 +57,6 @@ function tipText({ run, result }: ChartInput, row: number): string {
   const outcomeText =
     value === null ? run.column("status").values[row] : `${result.name} = ${cellText(value)}`;
   return `${run.callName(row)}: ${outcomeText}\n${run.inputsText(row)}`;
-}
-
-export function numberAxis(values: readonly number[]): Plot.ScaleOptions {
-  if (isLogarithmic(values)) return { type: "log", tickFormat: "~g" };
-  const min = values.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY);
-  const span = values.reduce((a, b) => Math.max(a, b), min) - min;
-  // Over a longer span, Plot's own ticks are whole numbers anyway.
-  const hasIntegerTicks = span <= 12 && values.every(Number.isInteger);
-  const ticks = hasIntegerTicks && { ticks: Array.from({ length: span + 1 }, (_, k) => min + k) };
-  return { type: "linear", tickFormat: tickText, ...ticks };
 }
 
 /** Returns a categorical axis with as many labels as fit. */
@@ -192,12 +183,15 @@ function meansMark(
 export function colourByColumn(column: Column) {
   const { name, numbers, levels } = column;
   if (numbers !== null && levels.length > maxColourLevels) {
+    const values = levels.map(Number).filter(Number.isFinite);
+    const { type } = numberAxis(values);
     const scale: Plot.ScaleOptions = {
       legend: true,
       label: name,
       scheme: "viridis",
       range: [0.15, 0.9],
-      ...numberAxis(levels.map(Number)),
+      type,
+      ...rampOptions(type === "log", values),
     };
     return { scale, at: (row: number): number | string => numbers[row] as number };
   }
@@ -235,7 +229,8 @@ export function heatMap(chartInput: ChartInput & { readonly second: Column }): P
       finiteRows.length === 0 ? cellText(nonFiniteValue) : nonFiniteValue === undefined ? "" : "*";
     return { row, x: labelAt(x, row), y: labelAt(y, row), value, title, hasFailed, note };
   });
-  return gridChart(cells, { x, y, width, label: result.name });
+  const hasMeans = groups.size < rows.length;
+  return gridChart(cells, { x, y, width, label: hasMeans ? `mean ${result.name}` : result.name });
 }
 
 interface GridCell {
@@ -285,11 +280,10 @@ export function gridChart(
       legend: filled.length > 0,
       label: isClipped ? `${label} (outliers are off the scale)` : label,
       scheme: "viridis",
-      ticks: 4,
       type,
       domain,
       clamp: true,
-      tickFormat: "~g",
+      ...rampOptions(type === "log", domain),
     },
     marks: [
       Plot.cell(filled, { ...channels, fill: "value" }),

@@ -180,12 +180,15 @@ export class Run {
   }
 }
 
+/** Formats one input as a condition that the filter reads, such as `lr = 0.1`. */
+export function inputCondition(column: Column, row: number): string {
+  const cell = column.values[row];
+  return `${column.name} = ${typeof cell === "number" ? column.textAt(row) : inputText(cell)}`;
+}
+
 export function inputsText(inputs: readonly Column[], row: number): string {
   const shownInputs = inputs.slice(0, maxInputsShown);
-  const texts = shownInputs.map((column) => {
-    const cell = column.values[row];
-    return `${column.name} = ${typeof cell === "number" ? column.textAt(row) : inputText(cell)}`;
-  });
+  const texts = shownInputs.map((column) => inputCondition(column, row));
   return [...texts, ...(shownInputs.length < inputs.length ? ["…"] : [])].join(", ");
 }
 

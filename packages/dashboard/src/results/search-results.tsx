@@ -4,8 +4,7 @@ import { useMemo, useState } from "preact/hooks";
 import { count, number } from "../shell/formats.js";
 import { CandidatesTable } from "./candidates-table.js";
 import { Chart } from "./chart.js";
-import { meansChart, type Summary, tiesText } from "./means.js";
-import { isGrid } from "./plot-choice.js";
+import { hasChart, meansChart, type Summary, tiesText } from "./means.js";
 import { Column, type OpenCall, type Run } from "./run.js";
 import { describeCandidates, type ShownCandidate } from "./search-candidates.js";
 
@@ -115,9 +114,8 @@ function gridSummary(
   const inputs = parameters
     .map((one) => new Column({ ...one, values: shown.map(({ at }) => one.values[at] ?? null) }))
     .filter(({ varies }) => varies);
-  const [x, y, third] = inputs;
   const isComplete = inputs.every(({ values }) => !values.includes(null));
   const hasMeans = shown.some(({ value }) => Number.isFinite(value));
-  if (!x || third || !isComplete || !hasMeans || (y && !isGrid(x, y))) return undefined;
+  if (!isComplete || !hasMeans || !hasChart(inputs)) return undefined;
   return { name, inputs, settings: shown.map((one, at) => ({ ...one, at })) };
 }

@@ -12,7 +12,12 @@ const stateLabels: Readonly<Record<string, readonly [text: string, tone: string]
   waiting: ["waiting", "warn"],
 };
 
-export function Summary({ run }: { run: Run }) {
+interface Props {
+  readonly run: Run;
+  readonly onFilter: (text: string) => void;
+}
+
+export function Summary({ run, onFilter }: Props) {
   const { state, counts, totalSeconds, warnings, advice, notes, madeMs, folder } = run.page;
   const { done, failed, missing } = counts;
   const total = done + failed + missing;
@@ -56,9 +61,24 @@ export function Summary({ run }: { run: Run }) {
         </p>
       )}
       <Notices label="Warning" tone="warn" texts={warnings} />
+      <WarnedCalls run={run} onFilter={onFilter} />
       <Notices label="Advice" tone="" texts={advice} />
       <Notices label="Note" tone="soft" texts={notes} />
     </section>
+  );
+}
+
+function WarnedCalls({ run, onFilter }: Props) {
+  const { warnedCalls } = run.page;
+  if (warnedCalls === undefined) return null;
+  const filter = `${run.detail("warnings")?.name} != null`;
+  return (
+    <p class="remark warn">
+      <b>Warning:</b> {warnedCalls}.{" "}
+      <button type="button" class="link" onClick={() => onFilter(filter)}>
+        Filter by {filter}
+      </button>
+    </p>
   );
 }
 

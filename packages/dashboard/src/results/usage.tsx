@@ -8,6 +8,7 @@ import { duration } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
 import { CallLink } from "./call-link.js";
 import { Chart } from "./chart.js";
+import { powersOfTen } from "./number-scales.js";
 import type { OpenCall, Run } from "./run.js";
 
 const binCount = 30;
@@ -153,12 +154,4 @@ function histogram(
         : null,
     ],
   };
-}
-
-function powersOfTen(min: number, max: number): number[] {
-  const firstExponent = Math.ceil(Math.log10(min));
-  return Array.from(
-    { length: Math.floor(Math.log10(max)) - firstExponent + 1 },
-    (_, k) => 10 ** (firstExponent + k),
-  );
 }

@@ -79,6 +79,8 @@ function colourRange(values: Float64Array, dtype: NumericArray["dtype"]) {
   return { low, high: areBytes ? 255 : high, isUsual: areBytes || (low === 0 && high === 1) };
 }
 
+const blockSide = (length: number): number => Math.ceil(length / reportLimits.imagePixels);
+
 function imagePreview(
   array: NumericArray,
   sizes: readonly number[],
@@ -90,6 +92,9 @@ function imagePreview(
     width: Math.min(width, reportLimits.imagePixels),
     height: Math.min(height, reportLimits.imagePixels),
     aspect: width / height,
+    ...(Math.max(width, height) > reportLimits.imagePixels && {
+      block: [blockSide(height), blockSide(width)] as const,
+    }),
   };
   const notes = data.length < array.data.length ? ["its first slice"] : [];
   if (channels < 3) {

@@ -56,9 +56,11 @@ interface Condition {
   readonly isOneValue?: boolean;
 }
 
+/** @param keptRows - the rows that the report has room for */
 export function describeCauses(
   table: PageTable,
   causes: readonly number[][],
+  keptRows: ReadonlySet<number>,
   innerErrors: InnerErrors = [],
 ): FailureGroup[] {
   const [calls, errors] = [
@@ -74,13 +76,11 @@ export function describeCauses(
     const common = rows.length < 2 ? [] : commonConditions(candidates, rows, finishedRows);
     const first = rows[0] as number;
     return {
-      error: errors[first] ?? "",
-      cause: innerErrors[first] ?? undefined,
       isVerbatim: rows.every(
         (row) => errors[row] === errors[first] && innerErrors[row] === innerErrors[first],
       ),
       count: rows.length,
-      calls: rows.slice(0, reportLimits.causeCalls).map((row) => calls[row] as number),
+      calls: rows.filter((row) => keptRows.has(row)).map((row) => calls[row] as number),
       common: common.map(({ text }) => text),
       matching: finishedRows.filter((row) => common.every(({ matches }) => matches(row))).length,
     };

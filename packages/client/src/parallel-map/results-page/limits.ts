@@ -34,9 +34,8 @@ export const reportLimits = Object.freeze({
   /** The points in a curve, and the pixels along each side of an image. */
   curvePoints: 240,
   imagePixels: 64,
-  /** The number of failure causes listed, and the calls named for each cause. */
+  /** The number of failure causes listed. */
   causes: 50,
-  causeCalls: 20,
   /** The input values shared by a group of failures are listed only if there are at most this many. */
   commonValues: 3,
   /** A pattern in the inputs of failed calls is significant if the probability of a coincidence is below this. */

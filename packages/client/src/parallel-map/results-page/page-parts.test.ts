@@ -36,7 +36,7 @@ const grid = ["adam", "sgd", "lion"].flatMap((opt) =>
 );
 
 const causesOf = (table: PageTable) =>
-  describeCauses(table, rowsByCause(table)).map(({ count, common, matching }) => [
+  describeCauses(table, rowsByCause(table), new Set()).map(({ count, common, matching }) => [
     count,
     common.join(", "),
     matching,
@@ -74,7 +74,7 @@ test("groups program failures by exit code and last line, and ignores chance pat
 test("a missing input is named, and one with a line break splits no cause", () => {
   const inputs = [null, 0.5].flatMap((reg) => ["a", "b\nc", "d"].map((name) => ({ reg, name })));
   const table = tableOf(inputs, ({ reg, name }) => reg === null && `ValueError: bad ${name}`);
-  expect(describeCauses(table, rowsByCause(table))).toMatchObject([
+  expect(describeCauses(table, rowsByCause(table), new Set())).toMatchObject([
     { count: 3, common: ["reg = null"], isVerbatim: false },
   ]);
 });

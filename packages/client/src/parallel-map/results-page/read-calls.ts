@@ -36,7 +36,12 @@ export async function readPageCalls(
     const traceback = tracebacks.get(row);
     return (traceback ? tracebackErrors(traceback).cause : readCause(storedRun, call)) ?? null;
   });
-  const column: PageColumn = { name: table.freeName("cause"), role: "fixed", values: causes };
+  const column: PageColumn = {
+    name: table.freeName("cause"),
+    role: "fixed",
+    detail: "cause",
+    values: causes,
+  };
   return {
     table: causes.some(Boolean) ? new PageTable([...table.columns, column], table.notes) : table,
     innerErrors: causes,

@@ -29,7 +29,7 @@ it("averages each setting over its seeds, and counts the calls that have a value
   });
   expect(summary?.results[0]?.means).toEqual([
     { mean: 3, margin: expect.closeTo(6.5724, 3), count: 3 },
-    { mean: 5, margin: null, count: 1 },
+    { mean: 5, margin: null, count: 1, leftOut: { empty: 1, nan: 1 } },
   ]);
 });
 

@@ -1,6 +1,6 @@
 // A run may repeat each setting (a combination of inputs) with several seeds or folds. `summarizeRepetitions`
 // detects this by the names of the inputs, and gives the HTML report each setting's means with 95 % margins.
-import type { Cell, Mean, PageColumn, Repetitions } from "@acme/protocol/dashboard";
+import type { Cell, LeftOutReason, Mean, PageColumn, Repetitions } from "@acme/protocol/dashboard";
 import { groupBy, numberIn } from "@acme/runtime/values";
 import type { PageTable } from "./page-table.js";
 
@@ -26,6 +26,7 @@ export function summarizeRepetitions(table: PageTable): Repetitions | undefined 
     ({ role, values }) =>
       role === "result" && values.every((cell) => cell === null || toNumber(cell) !== undefined),
   );
+  const statuses = table.standardColumn("status");
   return {
     over: repetitionColumns.map(({ name }) => name),
     inputs: inputs.map((column) => ({
@@ -35,11 +36,25 @@ export function summarizeRepetitions(table: PageTable): Repetitions | undefined 
     calls: settings.map((rows) => rows.length),
     results: results.map(({ name, values }) => ({
       name,
-      means: settings.map((rows) =>
-        meanWithMargin(rows.map((row) => toNumber(values[row]) ?? Number.NaN)),
-      ),
+      means: settings.map((rows) => {
+        const mean = meanWithMargin(rows.map((row) => toNumber(values[row]) ?? Number.NaN));
+        if (mean.count === rows.length) return mean;
+        const leftOut: Partial<Record<LeftOutReason, number>> = {};
+        for (const reason of rows.flatMap((row) => whyLeftOut(values[row], statuses[row]) ?? []))
+          leftOut[reason] = (leftOut[reason] ?? 0) + 1;
+        return { ...mean, leftOut };
+      }),
     })),
   };
+}
+
+function whyLeftOut(cell: Cell | undefined, status: Cell | undefined): LeftOutReason | undefined {
+  const number = toNumber(cell);
+  if (Number.isFinite(number)) return undefined;
+  if (status === "failed") return "failed";
+  if (status === "missing") return "unfinished";
+  if (number === undefined) return "empty";
+  return Number.isNaN(number) ? "nan" : "infinite";
 }
 
 function meanWithMargin(samples: readonly number[]): Mean {

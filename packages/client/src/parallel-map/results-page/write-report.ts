@@ -22,7 +22,7 @@ import {
 } from "@acme/runs";
 import { callName, formatClock, shellQuote } from "@acme/runtime/text";
 import { ReportError } from "../../report.js";
-import { describeCalls, type RunDescription, warnedLines } from "../status/describe-run.js";
+import { describeCalls, type RunDescription, warnedLine } from "../status/describe-run.js";
 import type { RunEnd } from "../status/records.js";
 import { readOutputs, readPreviews } from "./call-details.js";
 import { describeCauses, rowsByCause } from "./failure-groups.js";
@@ -145,8 +145,8 @@ async function buildResultsPage(
           earlierCodeText(run, isFromPython),
         ].flat(),
       ),
-      ...warnedLines(run, storedRun, reader),
     ],
+    warnedCalls: warnedLine(run, () => "their logs have the messages"),
     advice: [run.advice, end ? undefined : waitingText(run)].flatMap((text) => text ?? []),
     notes: [
       ...sampleNotes(table, keptRows, isFromPython),
@@ -166,7 +166,7 @@ async function buildResultsPage(
     outputs: await readOutputs(state, logRows, tracebacks),
     previews: arrays.previews,
     omittedArrays: arrays.omittedArrays,
-    failures: describeCauses(table, causes, innerErrors),
+    failures: describeCauses(table, causes, new Set(rows), innerErrors),
     requests: await readRequestedLimits(storedRun, rows),
     origin: await readRunOrigin(storedRun),
     isScript: run.fromScript,

@@ -317,18 +317,25 @@ type WarnedRun = Pick<RunDescription, "warned" | "calls" | "done" | "failed"> & 
   readonly fromPython?: boolean | undefined;
 };
 
-/** Returns the line about the calls that warned, or no line if none did. */
-export function warnedLines(
+/** Returns the line about the calls that warned, if any did. `readHint` says where to read a call's warnings. */
+export function warnedLine(
   { warned, calls, done, failed, fromPython }: WarnedRun,
-  { paths }: StoredRun,
-  frontend: Frontend,
-): string[] {
-  if (warned.length === 0) return [];
+  readHint: (id: number) => string,
+): string | undefined {
   const warnedSummary = new WarnedCalls();
   for (const call of warned) warnedSummary.add(call);
-  const name = holdsSeveral(paths.folder) ? paths.name : undefined;
-  const readHint = (id: number) => warningsLogHint(id, paths.folder, frontend, name);
-  return [warnedSummary.text(calls ?? done + failed, readHint, fromPython) ?? []].flat();
+  return warnedSummary.text(calls ?? done + failed, readHint, fromPython);
+}
+
+function warnedLines(run: WarnedRun, { paths }: StoredRun, frontend: Frontend): string[] {
+  const readHint = (id: number) =>
+    warningsLogHint(
+      id,
+      paths.folder,
+      frontend,
+      holdsSeveral(paths.folder) ? paths.name : undefined,
+    );
+  return [warnedLine(run, readHint) ?? []].flat();
 }
 
 function countOfEarlierCode(results: readonly StoredResult[], { run }: StoredRun): number {
