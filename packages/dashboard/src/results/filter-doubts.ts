@@ -50,14 +50,20 @@ function wordProblem(run: Run, condition: Word, conditions: readonly Condition[]
   if (previous && "column" in previous && continuesList(previous, word)) {
     const { column, operator, operands } = previous;
     const list = [...operands, word].map(inputText).join(", ");
-    return `it is unclear whether ${word} is a value of ${column.name}; for a list, type ${column.name} ${operator} ${list}`;
+    return (
+      `it is unclear whether ${word} is a value of ${column.name}; ` +
+      `for a list, type ${column.name} ${operator} ${list}`
+    );
   }
   const isFound = run.rows.some(wordTest(run, word));
   if (isQuoted) return isFound || !needsColumn(word) ? undefined : columnProblem(run, word);
   if (needsColumn(word)) return columnProblem(run, word);
   const comparison = exampleFor(run.inputs[0] ?? run.calls);
   if (isGrammar(word) || /^[-!]\p{L}/u.test(word))
-    return `${word} is not supported here; type a list as x = 1, 2 and an exception as x != 1, or "${word}" for the text`;
+    return (
+      `${word} is not supported here; ` +
+      `type a list as x = 1, 2 and an exception as x != 1, or "${word}" for the text`
+    );
   if (!isFound)
     return `no cell has the text ${word}, and logs are not searched; type a comparison such as ${comparison}`;
   const owner = searchedColumns(run).find((column) => textLike(column, word));
@@ -102,7 +108,10 @@ function valueProblem(run: Run, column: Column, word: string): string | undefine
   const containsWord = wordTest(run, word);
   if (run.rows.every((row) => containsWord(row) === column.partsAt(row).includes(value)))
     return undefined;
-  return `${word} is a value of ${column.name}, and also in other cells; type ${column.name} = ${inputText(value)}, or "${word}" for all of them`;
+  return (
+    `${word} is a value of ${column.name}, and also in other cells; ` +
+    `type ${column.name} = ${inputText(value)}, or "${word}" for all of them`
+  );
 }
 
 /** Tells the `memory` of "out of memory" from the `drop` of "dropout". */

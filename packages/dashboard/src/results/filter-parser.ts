@@ -237,7 +237,8 @@ function checkOperand(column: Column, operator: Operator, operand: string): void
     const examples = [...texts].slice(0, valuesListed).join(", ");
     const more = texts.size > valuesListed ? ", …" : "";
     throw new NotUnderstood(
-      `${name} is never ${operand}; ${examples ? `it has ${examples}${more}` : `type a comparison such as ${exampleFor(column)}`}`,
+      `${name} is never ${operand}; ` +
+        `${examples ? `it has ${examples}${more}` : `type a comparison such as ${exampleFor(column)}`}`,
     );
   }
   const number = numberIn(operand);
