@@ -126,7 +126,10 @@ const shared = {
     ...["tqdm", "zeus-mcmc"],
   ],
   containers: ["cloudpickle", "h5py", "numpy"],
-  frames: ["cloudpickle", "h5py", "polars", "scikit-learn", "statsmodels"],
+  frames: [
+    ...["cloudpickle", "h5netcdf", "h5py", "netCDF4", "polars", "scikit-learn"],
+    ...["statsmodels", "xarray"],
+  ],
   spark: ["pyspark"],
   dask: ["dask", "distributed", "cryptography"],
   "dask-jobqueue": ["dask-jobqueue", "dask", "distributed"],

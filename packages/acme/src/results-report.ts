@@ -361,7 +361,7 @@ function linksText(run: RunDescription, runArgs: string): string {
   if (holdsResults !== false) return "";
   if (lost > 0) {
     return (
-      `warning: the container links to result files that are missing (${lost}): it shows NaN or 0 in ` +
+      `warning: the container links to result files that are missing (${lost}): it shows NaN or extreme integers in ` +
       "their place, until they are restored or the run is resumed\n"
     );
   }

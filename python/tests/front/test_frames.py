@@ -16,10 +16,12 @@ import tempfile
 import unittest
 
 import cloudpickle
+import dateutil.tz
 import h5py
 import numpy as np
 import pandas as pd
 import polars as pl
+import xarray as xr
 
 import acme_js
 from acme_js import ParallelMap, grid
@@ -177,6 +179,22 @@ class Frames(InFolder):
         self.assertEqual(found["dose"].dtype, frame["dose"].dtype)
         self.assertEqual(found["local"].dtype, frame["local"].dtype)
 
+    def test_times_with_a_fixed_offset(self):
+        zones = [
+            datetime.timezone(datetime.timedelta(hours=2), "CEST"),
+            dateutil.tz.tzoffset(None, -3.5 * 3600),
+            dateutil.tz.tzutc(),
+            dateutil.tz.gettz("Asia/Tokyo"),
+        ]
+        times = [datetime.datetime(2024, 7, 1, 10, tzinfo=zone) for zone in zones]
+        values = [pd.DataFrame({"at": [time]}) for time in times]
+        container = computed(values).results_container
+        paths = [f"results/result_0/comp_{at}" for at in range(len(values))]
+        self.assert_read(container, dict(zip(paths, values, strict=True)))
+        with h5py.File(container) as file:
+            found = [read_frame(file[path])["at"][0].isoformat() for path in paths]
+        self.assertEqual(found, [time.isoformat() for time in times])
+
     def test_nested_frames_and_what_is_beside_them(self):
         one, curve = pd.DataFrame({"x": [1, 2]}), np.arange(3.0)
         record = {"result_0": 7, "folds": [one, {"n": 2, "t": one}], "by": {1: one}}
@@ -217,6 +235,40 @@ class Frames(InFolder):
             self.assertEqual(file["left_out/call"][:].tolist(), [1, 1])
             self.assertTrue(pathlib.Path("left", file["left_out/file"].asstr()[0]).exists())
             self.assertEqual(list(file["results/t/comp_1"]), ["a"])
+
+
+class MissingIntegers(InFolder):
+    def assert_masked(self, container, path, wanted):
+        group, _, name = path.rpartition("/")
+        for engine, options in (("h5netcdf", {"phony_dims": "sort"}), ("netcdf4", {})):
+            with xr.open_dataset(container, group=group or None, engine=engine, **options) as data:
+                np.testing.assert_array_equal(data[name].values, wanted)
+
+    def test_of_failed_calls_and_shorter_results(self):
+        for dtype in ("uint8", "int8", "int16", "uint32", "int32", "int64", "uint64"):
+            with self.subTest(dtype):
+                top = min(np.iinfo(dtype).max, 2**40)
+                values = {0: np.array([0, top], dtype), 2: np.array([7], dtype)}
+                options = {"result_shape": (None, np.inf), "result_dtype": dtype}
+                pmap = ParallelMap(values.__getitem__, range(3), output_dir=dtype, **options)
+                with contextlib.redirect_stderr(io.StringIO()):
+                    pmap.compute(progress=False, on_error="continue")
+                wanted = [[0, top], [np.nan, np.nan], [7, np.nan]]
+                self.assert_masked(pmap.results_container, "result_0", wanted)
+                # The container alone still gives back the type that the call returned.
+                next(pathlib.Path(dtype).glob("*_payload/*_0.h5")).unlink()
+                np.testing.assert_array_equal(pmap.results[0], values[0], strict=True)
+
+    def test_in_fields_and_frames(self):
+        counts = pd.DataFrame({"n": pd.array([0, None, 255], "UInt8")})
+        pixels = np.array([0, 255], "u1")
+        values = [{"id": 2**60, "some": pixels, "all": pixels, "t": counts}, {"all": pixels}]
+        container = computed(values).results_container
+        self.assert_masked(container, "results/id", [2**60, np.nan])
+        self.assert_masked(container, "results/some", [[0, 255], [np.nan, np.nan]])
+        self.assert_masked(container, "results/t/comp_0/n", [0, np.nan, 255])
+        with xr.open_dataset(container, group="results") as data:
+            self.assertEqual(data["all"].dtype, "uint8")
 
 
 def regression(size, lag):

@@ -29,6 +29,8 @@ export interface FrameColumn extends Partial<FrameValues> {
   readonly label: string;
   /** One byte per row, which is 1 for a missing value. */
   readonly missing?: Buffer;
+  /** What a column of integers has in place of missing values. No other row has it. */
+  readonly fill?: number | bigint;
   readonly categories?: FrameValues;
   readonly isOrdered?: boolean;
 }

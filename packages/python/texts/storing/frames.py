@@ -12,6 +12,7 @@ from __future__ import annotations
 import array
 import contextlib
 import datetime
+import itertools
 import json
 import math
 import numbers
@@ -56,8 +57,27 @@ def _labelled(label: Any, convert: Callable[..., Column], *args: Any) -> Column:
         "label": json.dumps(label, default=_plain_label),
     }
     with contextlib.suppress(Exception):
-        column.update(convert(*args))
+        column.update(_with_fill(convert(*args)))
     return column
+
+
+def _with_fill(column: Column) -> Column:
+    """Gives missing integers the most extreme value that the column does not have."""
+    name = column["elements"]
+    if "missing" not in column or "int" not in name:
+        return column
+    if "unit" in column:
+        return {**column, "fill": NOT_A_TIME}
+    values = array.array(TYPE_CODES[name], column["data"])
+    count = 256**values.itemsize
+    extremes = range(count - 1, -1, -1) if name[0] == "u" else range(-count // 2, count // 2)
+    present = set(values)
+    fill = next((one for one in extremes if one not in present), None)
+    if fill is None:
+        return column
+    for at in itertools.compress(itertools.count(), column["missing"]):
+        values[at] = fill
+    return {**column, "data": values.tobytes(), "fill": fill}
 
 
 def _plain_label(label: Any) -> Any:
@@ -115,12 +135,21 @@ def _pandas_times(pandas: Any, column: Any) -> Column:
     times = kind(column)
     zone = getattr(times, "tz", None)
     unit = getattr(times, "unit", "ns")
-    return _times(_numbers(times.asi8), unit, column.dtype.kind == "M", zone and _zone_name(zone))
+    return _times(_numbers(times.asi8), unit, column.dtype.kind == "M", zone and _zone_name(times))
 
 
-def _zone_name(zone: Any) -> str:
+def _zone_name(times: Any) -> str:
+    """Returns a name that pandas and R know: that of a region, or else an offset from UTC."""
+    zone = times.tz
     # The zones of dateutil know only the file that they come from.
-    return str(getattr(zone, "_filename", zone)).rpartition("zoneinfo/")[2]
+    file = getattr(zone, "_filename", "").rpartition("zoneinfo/")[2]
+    name = getattr(zone, "key", None) or getattr(zone, "zone", None) or file
+    if name and not name.startswith("/"):
+        return name
+    offsets = (times.tz_localize(None) - times.tz_convert(None)).dropna().unique()
+    offset = offsets[0].to_pytimedelta() if len(offsets) == 1 else zone.utcoffset(None)
+    # Times are stored in UTC, so they stay right if their zone has no such name.
+    return str(datetime.timezone(offset)) if offset and offset.seconds % 60 == 0 else "UTC"
 
 
 def _polars_frame(polars: Any, value: Any, is_series: bool) -> dict[str, Any]:

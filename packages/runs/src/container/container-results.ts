@@ -35,7 +35,6 @@ import {
   elementsInFile,
   restoreSmallArray,
   type SmallArray,
-  stackedElements,
   stackedShape,
   toElementSource,
 } from "../files/stacked-arrays.js";
@@ -45,6 +44,7 @@ import { storageLimits } from "../limits.js";
 import { forEachFile, type RunPaths } from "../records/run-paths.js";
 import type { UsageColumns } from "../records/usage-columns.js";
 import type { EarlyFields } from "./field-collector.js";
+import { returnedTypeAttribute, stackWithFill } from "./missing-integers.js";
 
 /** The result of each call that is done. */
 export type WrittenResults = readonly (WrittenResult | undefined)[];
@@ -91,6 +91,8 @@ export interface CopiedResults {
 interface ContainerMembers {
   readonly members: Map<string, Member>;
   readonly lost: ReadonlySet<number>;
+  /** Attributes for the root of the container. */
+  readonly notes?: Attributes | undefined;
 }
 
 /** Builds the groups `comp_<i>/result_<k>`, and `result_0` if results are stacked. */
@@ -101,7 +103,8 @@ export async function buildMembers(
   const { layout, early } = content;
   const members = new Map<string, Member>();
   const diskResults = await loadResultArrays(content, results);
-  if (layout !== null) members.set("result_0", buildStackedDataset(layout, diskResults));
+  const stack = layout && buildStackedDataset(layout, diskResults);
+  if (stack) members.set("result_0", stack.member);
   const groupBuilder = new CallGroupBuilder(content);
   const lost = new Set<number>();
   for (let i = 0; i < results.length; i++) {
@@ -110,16 +113,19 @@ export async function buildMembers(
     const member = early?.groupOf(i) ?? (result && groupBuilder.buildMember(i, result));
     if (member !== undefined) members.set(`comp_${i}`, "type" in member ? member : await member);
   }
-  return { members, lost };
+  return { members, lost, notes: stack?.notes };
 }
 
 function buildStackedDataset(
   layout: ResultLayout,
   diskResults: readonly (DiskResult | undefined)[],
-): Member {
+) {
   const sources = diskResults.map((result) => result?.arrays[0]?.elements);
-  const { dtype, blocks } = stackedElements(layout, sources);
-  return streamedDataset({ shape: stackedShape(layout, sources), dtype, blocks });
+  const { returnedType, ...stack } = stackWithFill(layout, sources);
+  return {
+    member: streamedDataset({ shape: stackedShape(layout, sources), ...stack }),
+    notes: returnedType === stack.dtype ? undefined : { [returnedTypeAttribute]: returnedType },
+  };
 }
 
 /** Encodes the HDF5 groups of finished calls during the run, so that the final container is quicker to write. */

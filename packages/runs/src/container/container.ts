@@ -35,6 +35,7 @@ import { type CollectedFields, collectFields } from "./field-collector.js";
 import { addFieldGroups } from "./field-groups.js";
 import { ownName } from "./fields.js";
 import { leftOutGroup, leftOutText } from "./left-out.js";
+import { hasGaps, storageOf } from "./missing-integers.js";
 
 /**
  * Writes the initial container of a run, with links to the files of all calls, finished or not.
@@ -198,9 +199,9 @@ async function containerTree(
   const { layout, count, attributes, inputs = [], paths } = content;
   const holds = form === "copied";
   const results = content.results ?? new Array<undefined>(count).fill(undefined);
-  const { members, lost } = holds
+  const { members, lost, notes } = holds
     ? await buildMembers(content, results)
-    : { members: linkedMembers(content), lost: new Set<number>() };
+    : { members: linkedMembers(content), lost: new Set<number>(), notes: {} };
   const fields =
     form === "begun"
       ? undefined
@@ -234,7 +235,7 @@ async function containerTree(
   const tree = file({
     draft,
     members,
-    attributes: { ...attributes, ...location, ...fieldAttributes },
+    attributes: { ...attributes, ...location, ...notes, ...fieldAttributes },
   });
   return { tree, isComplete };
 }
@@ -321,7 +322,7 @@ export function fieldsIn(container: FileSummary | undefined): ContainerFields | 
 }
 
 function linksText({ paths }: ContainerContent, hasView: boolean): string {
-  const missing = hasView ? "; where one is missing, result_0 shows NaN or 0" : "";
+  const missing = hasView ? "; where one is missing, result_0 shows NaN or an extreme integer" : "";
   return (
     `the files of ${paths.payloadName}/, which have to stay beside this one${missing}. ` +
     "To have them in this file: acme results FOLDER --consolidate"
@@ -373,10 +374,8 @@ function buildVirtualDataset(content: ContainerContent, layout: ResultLayout): V
   // HDF5 has no virtual datasets of text, so reading this one fails until the run has ended.
   const dtype = textWidth(sharedDtype) === undefined ? sharedDtype : "float64";
   const growsAt = slot.indexOf(Number.POSITIVE_INFINITY);
-  const lengths = raggedLengths(
-    layout,
-    results.map((result) => result?.shapes?.[0]),
-  );
+  const shapes = Array.from({ length: count }, (_, at) => results[at]?.shapes?.[0]);
+  const lengths = raggedLengths(layout, shapes);
   const longest = (lengths ?? []).reduce((most, length) => Math.max(most, length), 0);
   const withCalls = (size: number, sizes: readonly number[]) => sizes.toSpliced(stackAt, 0, size);
   const currentSlot = slot.map((size, at) => (at === growsAt ? longest : size));
@@ -385,7 +384,7 @@ function buildVirtualDataset(content: ContainerContent, layout: ResultLayout): V
   return virtualDataset({
     shape: withCalls(count, currentSlot),
     maxShape: withCalls(count, slot),
-    dtype,
+    ...storageOf(dtype, hasGaps(layout, shapes)),
     // Leave out outdated results, whose files still exist.
     sources: Array.from({ length: count }, (_, i) => i)
       .filter((i) => results[i] || !content.outdated?.has(taskIdAt(content.calls, i)))
@@ -461,8 +460,11 @@ function nameDimensions(
   if (layout !== null && stackedDataset !== undefined && "shape" in stackedDataset) {
     for (const [at, name] of names.entries()) sizes.set(name, stackedDataset.shape[at] as number);
     const { result_units: units } = attributes;
-    const baseAttributes = units === undefined ? {} : { attributes: { units } };
-    members.set("result_0", { ...stackedDataset, dimensions: names, ...baseAttributes } as Member);
+    const own = {
+      ...(stackedDataset as VirtualDatasetNode).attributes,
+      ...(units !== undefined && { units }),
+    };
+    members.set("result_0", { ...stackedDataset, dimensions: names, attributes: own } as Member);
   }
   for (const [name, length] of sizes) {
     const indexes = new Int32Array(length).map((_, i) => (name === call ? taskIdAt(calls, i) : i));

@@ -9,9 +9,10 @@ import {
   streamedDataset,
   textWidth,
 } from "@acme/hdf5";
-import { type ElementSource, stackedElements, toFixedWidth } from "../files/stacked-arrays.js";
+import { type ElementSource, toFixedWidth } from "../files/stacked-arrays.js";
 import type { Cell, FieldColumn } from "./field-collector.js";
 import { datasetName, fieldKey, fieldNames, reserveName } from "./fields.js";
+import { missingInteger, stackWithFill, storageOf } from "./missing-integers.js";
 
 /** The calls of a container. */
 export interface CallAxis {
@@ -86,7 +87,11 @@ function buildFieldMember(
   const { shape } = cellElements(definedCells[0]) as ElementSource;
   const stack = stackSources(shape, cells.map(cellElements));
   const extent = { shape: [cells.length, ...shape], dimensions: addDimensions(shape) };
-  return streamedDataset({ ...stack, ...extent, attributes });
+  return streamedDataset({
+    ...stack,
+    ...extent,
+    attributes: { ...attributes, ...stack.attributes },
+  });
 }
 
 const cellElements = (cell: Cell | undefined): ElementSource | undefined =>
@@ -99,8 +104,8 @@ function stackKind(cell: Cell): string | undefined {
 }
 
 function stackSources(slot: readonly number[], sources: readonly (ElementSource | undefined)[]) {
-  const { dtype, blocks } = stackedElements({ slot, stackAt: 0, dtype: null }, sources);
-  return { dtype, blocks };
+  const { dtype, blocks, attributes } = stackWithFill({ slot, stackAt: 0, dtype: null }, sources);
+  return { dtype, blocks, attributes };
 }
 
 function buildCallMember(cell: Cell): Member {
@@ -131,8 +136,10 @@ function toColumnArray(cells: Cells): { readonly array: NDArray; readonly encodi
   if (allCellsMatch((cell) => typeof cell === "boolean"))
     return makeColumn("bool", Uint8Array.from(cells, Number));
   if (allCellsMatch(isInt64)) {
-    const toBigInt = (cell: Cell | undefined) => BigInt((cell ?? 0) as number | bigint);
-    return makeColumn("int64", BigInt64Array.from(cells, toBigInt));
+    const data = BigInt64Array.from(cells, (cell) =>
+      BigInt((cell ?? missingInteger("int64")) as number | bigint),
+    );
+    return makeColumn("int64", data, storageOf("int64", cells.includes(undefined)).attributes);
   }
   const isText = allCellsMatch((cell) => typeof cell === "string");
   const texts = cells.map((cell) =>

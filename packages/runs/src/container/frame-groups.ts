@@ -3,6 +3,7 @@
 import { type Attributes, asArray, type GroupNode, group, type Member } from "@acme/hdf5";
 import type { Frame, FrameColumn, FrameValues } from "@acme/python";
 import { datasetName, fieldNames, ownName } from "./fields.js";
+import { fillAttribute } from "./missing-integers.js";
 
 /** Makes the dataset of a vector, whose elements need not stay in memory. */
 export type VectorStore = (values: FrameValues, attributes: Attributes) => Member;
@@ -33,7 +34,7 @@ export function frameGroup(
       leftOut.push(name);
       continue;
     }
-    const { label, missing, categories, isOrdered, length } = column;
+    const { label, missing, categories, isOrdered, length, fill } = column;
     if (missing) masks.members.set(name, store({ elements: "bool", data: missing, length }, {}));
     if (categories) levels.members.set(name, store(categories, describeValues(categories)));
     const attributes = {
@@ -42,6 +43,7 @@ export function frameGroup(
       ...(!(label.startsWith('"') && column.name === name) && { label }),
       ...(isOrdered && { ordered: int32(1) }),
       ...(missing && { missing: `${masks.name}/${name}` }),
+      ...(fill !== undefined && fillAttribute(fill, column.elements)),
       ...(categories && { categories: `${levels.name}/${name}` }),
     };
     members.set(name, store(column, attributes));

@@ -1,6 +1,7 @@
 // Reads the results of individual calls from the stacked array `result_0` of a container.
 import {
   arrayOfBytes,
+  convert,
   type DatasetSummary,
   type Dtype,
   inspectFile,
@@ -13,6 +14,7 @@ import { sizeOf } from "@acme/runtime/values";
 import type { ResultLayout } from "../files/result-values.js";
 import { storageLimits } from "../limits.js";
 import type { StoredRun } from "../records/run-file.js";
+import { returnedTypeAttribute } from "./missing-integers.js";
 
 interface StoredStack {
   readonly path: string;
@@ -20,6 +22,8 @@ interface StoredStack {
   readonly layout: ResultLayout;
   /** The length of each result, if lengths vary. */
   readonly lengths: NDArray | undefined;
+  /** The type of the results, if the array has a wider one. */
+  readonly returnedType: string | undefined;
 }
 
 /** Get one from `open`. `read` then cuts the results of some calls out of the array, and removes their padding. */
@@ -39,8 +43,9 @@ export class StackedReader {
     const summary = layout && (await inspectFile(path, ["result_0", "result_0_lengths"]));
     const [dataset, lengthsDataset] = summary?.datasets ?? [];
     const lengths = lengthsDataset && (await readDataset(path, lengthsDataset));
+    const returnedType = summary?.attributes.get(returnedTypeAttribute) as string | undefined;
     return layout && dataset
-      ? new StackedReader({ path, whole: dataset, layout, lengths })
+      ? new StackedReader({ path, whole: dataset, layout, lengths, returnedType })
       : undefined;
   }
 
@@ -62,7 +67,7 @@ export class StackedReader {
 
   /** @param positions - in ascending order */
   read(positions: readonly number[]): Map<number, NDArray> {
-    const { path, whole, layout } = this.#stack;
+    const { path, whole, layout, returnedType } = this.#stack;
     const { shape, contiguous } = whole;
     const { stackAt } = layout;
     const [first = 0, last = 0] = [positions[0], positions.at(-1)];
@@ -90,7 +95,12 @@ export class StackedReader {
         }
       }
     }
-    return new Map(positions.map((at, k) => [at, this.#cropPadding(results[k] as Buffer, at)]));
+    return new Map(
+      positions.map((at, k) => {
+        const array = this.#cropPadding(results[k] as Buffer, at);
+        return [at, returnedType === undefined ? array : convert(array, returnedType)];
+      }),
+    );
   }
 
   #cropPadding(padded: Buffer, position: number): NDArray {

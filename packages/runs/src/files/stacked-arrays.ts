@@ -7,6 +7,7 @@
 
 import {
   arrayOfBytes,
+  asArray,
   convert,
   type Dtype,
   type FileRange,
@@ -102,11 +103,20 @@ export interface StackedElements {
   blocks(buffer: Uint8Array): Iterable<Uint8Array | FileRange>;
 }
 
-/** Streams the stacked array in blocks of limited size. */
-export function stackedElements(layout: ResultLayout, sources: ElementSources): StackedElements {
+/**
+ * Streams the stacked array in blocks of limited size.
+ *
+ * @param missing - the value of elements that no call has returned, in place of NaN or 0
+ */
+export function stackedElements(
+  layout: ResultLayout,
+  sources: ElementSources,
+  missing?: bigint,
+): StackedElements {
   const slot = resolveSlot(layout, sources);
   const dtype = layout.dtype ?? commonDtype(sources.map((source) => source?.dtype));
-  const fill = missingElement(dtype);
+  const fill =
+    missing === undefined ? missingElement(dtype) : bytesOf(asArray([missing], { dtype }));
   const outer = sizeOf(slot.slice(0, layout.stackAt));
   const rowBytes = sizeOf(slot.slice(layout.stackAt)) * fill.length;
   const length = outer * sources.length * rowBytes;
@@ -131,8 +141,7 @@ function withDtype(source: ElementSource, dtype: string): ElementSource {
     if (textWidth(source.dtype) !== undefined) return widenFields(bytes, from, to);
     if (textWidth(dtype) !== undefined) return numbersToText(bytes, source.dtype, to);
     const array = arrayOfBytes(bytes, parseDtype(source.dtype), [bytes.length / from]);
-    const data = convert(array, dtype, { lossy: true }).data as TypedArray;
-    return new Uint8Array(data.buffer, data.byteOffset, data.byteLength);
+    return bytesOf(convert(array, dtype, { lossy: true }));
   };
   const read = (at: number, into: Uint8Array) => {
     const bytes = new Uint8Array((into.length / to) * from);
@@ -140,6 +149,11 @@ function withDtype(source: ElementSource, dtype: string): ElementSource {
     into.set(convertBytes(bytes));
   };
   return { shape: source.shape, dtype, read };
+}
+
+function bytesOf(array: NDArray): Uint8Array {
+  const { buffer, byteOffset, byteLength } = array.data as TypedArray;
+  return new Uint8Array(buffer, byteOffset, byteLength);
 }
 
 function numbersToText(bytes: Uint8Array, dtype: string, width: number): Uint8Array {

@@ -39,7 +39,7 @@ export async function updateContainer(target: RunTarget, which: WhichRun = {}): 
 /**
  * Copies the results of a run into its container in place of links, so that it reads faster and can be moved on its
  * own. Runs do this automatically unless their results are large or `container` is `"linked"`. Missing results are NaN
- * in the stacked array, or 0 for integers.
+ * in the stacked array, or an extreme value for integers.
  *
  * @param target - the run folder, or the map
  * @returns the path of the container

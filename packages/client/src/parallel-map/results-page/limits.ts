@@ -22,6 +22,9 @@ export const reportLimits = Object.freeze({
   logs: 2_000,
   logChars: 8_000,
   logsBytes: 2_500_000,
+  /** What is read of a log with a progress bar, which shrinks to its last state, and of all such logs. */
+  redrawnLogBytes: 2 ** 20,
+  redrawnLogsBytes: 32 * 2 ** 20,
   /** The length of a stack trace, which counts towards `logsBytes`. A Python traceback always fits. */
   stackChars: 40_000,
   /** Array previews: the number of calls, the arrays per call, and the total size. */

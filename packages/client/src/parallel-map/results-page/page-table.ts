@@ -5,6 +5,7 @@ import { detailColumns, jsonText, type OpenTable, ownName, pythonText } from "@a
 import { shortenMiddle } from "@acme/runtime/text";
 import { getOrInsert, groupBy, isWholeFloat, numberIn } from "@acme/runtime/values";
 import { reportLimits } from "./limits.js";
+import { asOnTerminal } from "./terminal-output.js";
 
 export class PageTable {
   readonly columns: readonly PageColumn[];
@@ -76,7 +77,9 @@ export async function readPageTable(
     for (const { name, at, values, labels } of columns) {
       const maxChars = name === "error" ? errorChars : cellChars;
       for (const cells of batch) {
-        const cell = labels ? labels.add(cells[at]) : toCell(cells[at] ?? null);
+        // The error of a program ends with its last output.
+        const value = name === "error" && cells[at] ? asOnTerminal(String(cells[at])) : cells[at];
+        const cell = labels ? labels.add(value) : toCell(value ?? null);
         const isLong =
           typeof cell === "string" && cell.length > maxChars && !wholeColumns.includes(name);
         isShortened ||= isLong && name !== "error";

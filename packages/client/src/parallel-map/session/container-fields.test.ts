@@ -42,7 +42,7 @@ test("single values are columns, and arrays of one shape are stacked", async (co
       loss: ["float64", [3], [0.5, null, 1.5]],
       converged: ["bool", [3], [false, false, true]],
       name: ["text", [3], ["größe 1", "", "größe 3"]],
-      id: ["int64", [3], ["1152921504606846977", 0, "1152921504606846979"]],
+      id: ["int64", [3], ["1152921504606846977", "-9223372036854775808", "1152921504606846979"]],
       curve: ["float64", [3, 2], [1, 2, null, null, 3, 4]],
       weights: ["float32", [3, 2, 2], [1, 1, 2, 3, null, null, null, null, 3, 1, 2, 3]],
       labels: ["text", [3, 2], ["a", "b", "", "", "a", "bbb"]],

@@ -172,7 +172,7 @@ test("the folder can be moved", async (context) => {
 
 test.for([
   ["float64", null],
-  ["int32", 0],
+  ["int32", -(2 ** 31)],
 ] as const)("missing results are filled (%s, %s) and marked incomplete", async (shown, context) => {
   const [dtype, fill] = shown;
   const files = await runHere(
