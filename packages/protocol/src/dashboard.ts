@@ -238,6 +238,8 @@ export interface TimeSpent {
 /** A thread of a worker. */
 export interface TimelineLane {
   readonly worker: string;
+  /** The worker's name, which is still needed after the worker has left. */
+  readonly name: string;
   /**
    * Threads are numbered from 0. Lane −1 shows the worker's transfers and disk I/O. Lanes −2 and below show
    * tasks that have seceded to wait for subtasks.

@@ -12,11 +12,20 @@ interface TimeChartProps {
   readonly format: (value: number | null) => string;
   /** The y axis extends at least to this value. */
   readonly most: number;
+  /** The distances that ticks may have. Default: round whole numbers. */
+  readonly steps?: readonly number[];
 }
 
 const heightPx = 110;
 
-export function TimeChart({ title, history, column, format, most }: TimeChartProps) {
+/** The formats round, so a tick at 2.5 threads would be labelled 3. */
+const decimalSteps = Array.from({ length: 10 }, (_, k) =>
+  [1, 2, 5].map((step) => step * 10 ** k),
+).flat();
+export const byteSteps = Array.from({ length: 56 }, (_, k) => 2 ** k);
+
+export function TimeChart(props: TimeChartProps) {
+  const { title, history, column, format, most, steps = decimalSteps } = props;
   const containerRef = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(null);
   const [cursorIndex, setCursorIndex] = useState<number | null>(null);
@@ -25,7 +34,7 @@ export function TimeChart({ title, history, column, format, most }: TimeChartPro
   const values = history.columns[column] ?? [];
   useEffect(() => {
     const target = containerRef.current as HTMLDivElement;
-    const style = { format, most, onPoint: setCursorIndex };
+    const style = { format, most, steps, onPoint: setCursorIndex };
     const chart = new uPlot(chartOptions(target.clientWidth, style), undefined, target);
     plot.current = chart;
     const observer = new ResizeObserver(() => {
@@ -53,11 +62,11 @@ export function TimeChart({ title, history, column, format, most }: TimeChartPro
   );
 }
 
-interface ChartStyle extends Pick<TimeChartProps, "format" | "most"> {
+interface ChartStyle extends Required<Pick<TimeChartProps, "format" | "most" | "steps">> {
   readonly onPoint: (target: number | null) => void;
 }
 
-function chartOptions(width: number, { format, most, onPoint }: ChartStyle): uPlot.Options {
+function chartOptions(width: number, { format, most, steps, onPoint }: ChartStyle): uPlot.Options {
   const grid = { stroke: toneColour("line"), width: 1 };
   const font = "11px system-ui";
   const axis = { stroke: toneColour("soft"), grid, ticks: { show: false }, font };
@@ -78,6 +87,7 @@ function chartOptions(width: number, { format, most, onPoint }: ChartStyle): uPl
       {
         ...axis,
         values: (_, tickValues) => tickValues.map((value) => format(value)),
+        incrs: [...steps],
         space: 24,
         size: 64,
       },

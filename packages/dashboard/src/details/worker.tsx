@@ -6,7 +6,7 @@ import { bytes, count, number, rate } from "../shell/formats.js";
 import { DetailList, FunctionName, QueryResult } from "../shell/parts.js";
 import { Steady } from "../shell/steady.js";
 import { RelatedTaskLinks } from "./task.js";
-import { TimeChart } from "./time-chart.js";
+import { byteSteps, TimeChart } from "./time-chart.js";
 
 /** Shows the worker `?address=…`. The optional `&at=…` scrolls the log to that time. */
 export function WorkerView({ query }: { query: URLSearchParams }) {
@@ -57,6 +57,7 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
             history={history}
             column="memoryBytes"
             format={bytes}
+            steps={byteSteps}
             most={1}
           />
           {worker.cpuPercent === null ? (

@@ -1,6 +1,6 @@
 // Charts of the cluster's busy threads, throughput and memory over time.
 import type { Status } from "@acme/protocol/dashboard";
-import { TimeChart } from "../details/time-chart.js";
+import { byteSteps, TimeChart } from "../details/time-chart.js";
 import { useAnswer } from "../shell/asking.js";
 import { bytes, number, rate } from "../shell/formats.js";
 import { QueryResult } from "../shell/parts.js";
@@ -34,6 +34,7 @@ export function HistoryCharts({ status }: { status: Status }) {
               history={history}
               column="memoryBytes"
               format={bytes}
+              steps={byteSteps}
               most={memory.limitBytes ?? 1}
             />
           </div>

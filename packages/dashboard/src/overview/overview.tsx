@@ -46,7 +46,7 @@ function OverviewContent({ status, isFinal }: ContentProps) {
         <Headline status={status} recorded={isRecorded || isFinal ? (bars ?? null) : null} />
       )}
       <AdviceList of={advice.filter(({ tone }) => tone !== "soft")} />
-      <Stream status={status} workers={workers} />
+      <Stream status={status} />
       <div class="columns">
         <Panel
           title="Functions"
@@ -98,7 +98,7 @@ function useFinishedMap(status: Status, isFinal: boolean): MapStatus | undefined
 }
 
 /** Returns all workers, with an extra request if the list in the status is truncated. */
-export function useWorkers({ workers, workerCount }: Status): Status["workers"] {
+function useWorkers({ workers, workerCount }: Status): Status["workers"] {
   const isTruncated = workerCount > workers.length;
   const { answer } = usePolling({
     name: isTruncated ? "all workers" : "no other workers",

@@ -9,17 +9,17 @@ import { TaskStream } from "../stream/task-stream.js";
 
 interface StreamProps {
   readonly status: Status;
-  readonly workers: Status["workers"];
   readonly availableHeight?: number;
 }
 
-export function Stream({ status, workers, availableHeight = 360 }: StreamProps) {
+export function Stream({ status, availableHeight = 360 }: StreamProps) {
   const timeline = useTimeline();
   const endMs = useAxisEndMs(status, timeline.answer?.lastMs ?? 0);
+  const lanes = timeline.answer?.header.lanes;
   const nameOf = useMemo(() => {
-    const names = new Map(workers.map(({ address, name }) => [address, name]));
-    return (address: string) => names.get(address) ?? address.replace(/^\w+:\/\//, "");
-  }, [workers]);
+    const names = new Map(lanes?.map(({ worker, name }) => [worker, name]));
+    return (address: string) => names.get(address) ?? address;
+  }, [lanes]);
   return (
     <Panel title="Task stream" aside={timeline.answer ? <Legend bars={timeline.answer} /> : null}>
       <QueryResult of={timeline}>

@@ -5,7 +5,6 @@ import { useAnswer } from "../shell/asking.js";
 import { Panel, QueryResult } from "../shell/parts.js";
 import { useTimeline } from "../stream/feed.js";
 import { FunctionsTable } from "./functions.js";
-import { useWorkers } from "./overview.js";
 import { Stream } from "./stream.js";
 
 export function TasksView() {
@@ -17,15 +16,10 @@ export function TasksView() {
 }
 
 function TasksContent({ status }: { status: Status }) {
-  const workers = useWorkers(status);
   const { answer: bars } = useTimeline();
   return (
     <>
-      <Stream
-        status={status}
-        workers={workers}
-        availableHeight={Math.max(360, innerHeight - 320)}
-      />
+      <Stream status={status} availableHeight={Math.max(360, innerHeight - 320)} />
       <Panel title="Functions">
         <FunctionsTable status={status} bars={bars} />
       </Panel>

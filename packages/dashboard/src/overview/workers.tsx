@@ -77,6 +77,9 @@ export function Workers({ workers, atMs, bars }: WorkersProps) {
 
 const pageSize = 100;
 
+/** The workers of a batch system are named after their jobs, so only the address tells their machine. */
+const hostOf = ({ address }: WorkerStatus): string => address.replace(/^\w+:\/\/|:\d+$/g, "");
+
 const share = (part: number | null, total: number | null): number =>
   part === null || !total ? 0 : part / total;
 
@@ -114,6 +117,7 @@ function WorkersTable({
   const [order, setOrder] = useState<SortColumn>(first);
   const direction = sortKeys[order] === null ? "ascending" : "descending";
   const [rowLimit, setRowLimit] = useState(pageSize);
+  const showsHost = new Set(workers.map(hostOf)).size > 1;
   const runningByWorker = bars?.runningByWorker();
   return (
     <>
@@ -139,7 +143,12 @@ function WorkersTable({
             .map((worker) => (
               <Row
                 key={worker.address}
-                {...{ worker, atMs, threadsByFunction: runningByWorker?.get(worker.address) }}
+                {...{
+                  worker,
+                  atMs,
+                  showsHost,
+                  threadsByFunction: runningByWorker?.get(worker.address),
+                }}
               />
             ))}
         </tbody>
@@ -155,12 +164,13 @@ function WorkersTable({
 
 interface RowProps {
   readonly worker: WorkerStatus;
+  readonly showsHost: boolean;
   readonly atMs: number;
   /** The number of threads running each function. */
   readonly threadsByFunction: ReadonlyMap<string, number> | undefined;
 }
 
-function Row({ worker, atMs, threadsByFunction }: RowProps) {
+function Row({ worker, atMs, showsHost, threadsByFunction }: RowProps) {
   const { address, name, threads, cpuPercent, memoryBytes, memoryLimitBytes } = worker;
   const memoryShare = share(memoryBytes, memoryLimitBytes);
   const problem = describeProblem(worker, atMs);
@@ -173,6 +183,7 @@ function Row({ worker, atMs, threadsByFunction }: RowProps) {
     <tr>
       <td>
         <WorkerLink address={address} name={name} />
+        {showsHost && <span class="host soft"> on {hostOf(worker)}</span>}
       </td>
       <td>
         {number(busyThreads(worker))} of {number(threads)}

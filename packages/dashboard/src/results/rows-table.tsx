@@ -70,7 +70,7 @@ export function RowsTable({ run, selection: { rows, problem }, open }: Props) {
 /** Returns the default columns, which omit constant inputs and rarely needed details. */
 function defaultColumns({ columns, calls }: Run): ReadonlySet<string> {
   const isDefault = ({ name, role, detail, varies, values }: Column) => {
-    if (role === "input") return varies;
+    if (role === "input" || name === "host") return varies;
     if (name === "error" || name === "cause" || detail === "warnings") return values.some(Boolean);
     return role === "result" || [calls.name, "status", "seconds"].includes(name);
   };

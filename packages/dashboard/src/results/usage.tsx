@@ -55,6 +55,7 @@ export function Usage({ run, open }: { run: Run; open: OpenCall }) {
 
 function Distribution({ run, open, measure }: { run: Run; open: OpenCall; measure: Measure }) {
   const { title, column, most, format, requested } = measure;
+  const hosts = run.column("host");
   const valueAt = (row: number) => run.column(column).numbers?.[row] ?? 0;
   const rows = useMemo(() => {
     const numbers = run.column(column).numbers ?? [];
@@ -89,6 +90,7 @@ function Distribution({ run, open, measure }: { run: Run; open: OpenCall; measur
             <b>{format(valueAt(row))}</b>
             <span>
               <CallLink run={run} row={row} open={open} />
+              {hosts.varies && ` on ${hosts.values[row]}`}
               {run.column("status").values[row] === "failed" ? (
                 <span class="failed"> failed</span>
               ) : null}
@@ -112,9 +114,10 @@ function histogram(
     isLog ? min * (max / min) ** (k / binCount) : (max * k) / binCount,
   );
   const counts = new Array<number>(binCount).fill(0);
+  const shareOf = (value: number) =>
+    isLog ? Math.log(value / min) / Math.log(max / min) : value / max;
   for (const value of values) {
-    const share = isLog ? Math.log(value / min) / Math.log(max / min) : value / max;
-    const bin = Math.floor(share * binCount);
+    const bin = Math.floor(shareOf(value) * binCount);
     counts[bin] = (counts[bin] ?? 0) + 1;
   }
   const bars = counts.map((calls, k) => ({ calls, from: edges[k], to: edges[k + 1] }));
@@ -134,6 +137,7 @@ function histogram(
     },
     y: {
       label: "calls",
+      labelAnchor: "center",
       labelArrow: false,
       grid: true,
       ticks: Math.min(4, highest),
@@ -147,7 +151,8 @@ function histogram(
             x: (at) => at,
             text: () => `${limit[0]}: ${format(limit[1])}`,
             frameAnchor: "top",
-            textAnchor: "end",
+            // A request that calls have exceeded may be near the left edge.
+            textAnchor: shareOf(limit[1]) < 0.5 ? "start" : "end",
             dy: -14,
             fill: "var(--warn)",
           })

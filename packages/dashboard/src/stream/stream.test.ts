@@ -41,7 +41,13 @@ function part(index: number, bars: TestBar[]) {
 
 const answer = (rest: Partial<Timeline>): Timeline => ({
   ...{ epoch: 1, startMs: 0, resolutionMs: 1, functions: ["f", "g"], submitters: [], spent: [] },
-  ...{ lanes: [{ worker: "w", thread: 0 }], parts: [], growing: [], running: [], leftOut: 0 },
+  ...{
+    lanes: [{ worker: "w", name: "w", thread: 0 }],
+    parts: [],
+    growing: [],
+    running: [],
+    leftOut: 0,
+  },
   ...rest,
 });
 
@@ -80,7 +86,11 @@ it("keeps received parts, and requests the part that is still growing", async ()
 
 it("gives each thread a row while there is room, then groups of workers", () => {
   const lanes = (workers: number) =>
-    Array.from({ length: workers * 2 }, (_, i) => ({ worker: `w${i >> 1}`, thread: i % 2 }));
+    Array.from({ length: workers * 2 }, (_, i) => ({
+      worker: `w${i >> 1}`,
+      name: "w",
+      thread: i % 2,
+    }));
   const few = arrangeRows(lanes(8), 350);
   expect([few.rows.length, few.workersPerRow]).toEqual([16, 0]);
   const many = arrangeRows(lanes(800), 350);
@@ -143,7 +153,7 @@ it("draws sub-pixel bars by their share, and always draws failures", () => {
       ]),
     ],
   });
-  const { columns, joined, height } = paint(bars, [{ worker: "w", thread: 0 }], 10);
+  const { columns, joined, height } = paint(bars, [{ worker: "w", name: "w", thread: 0 }], 10);
   const halfOf = (style: number) => columns[0]?.filter((one) => one === style).length ?? 0;
   expect(halfOf(1) + halfOf(2)).toBe(height);
   expect(Math.abs(halfOf(1) - halfOf(2))).toBeLessThanOrEqual(1);
@@ -154,7 +164,7 @@ it("draws sub-pixel bars by their share, and always draws failures", () => {
 });
 
 it("fills a grouped row by its share of busy threads", () => {
-  const lanes = Array.from({ length: 12 }, (_, i) => ({ worker: `w${i}`, thread: 0 }));
+  const lanes = Array.from({ length: 12 }, (_, i) => ({ worker: `w${i}`, name: "w", thread: 0 }));
   const at = (lane: number) => ({ startMs: 0, durationMs: 100, lane });
   const { columns, height } = paint(
     barsOf({ lanes, parts: [part(0, [0, 1, 2].map(at))] }),

@@ -79,7 +79,7 @@ export function ticks(fromMs: number, toMs: number, maxTicks: number): readonly 
   return [tickTimes, stepMs];
 }
 
-/** Formats a tick with the precision of its step: `14:03`, `14:03:05` or `05.120 s`. */
+/** Formats a tick with the precision of its step: `14:03`, `14:03:05` or `14:03:05.120`. */
 export function tickLabel(ms: number, stepMs: number): string {
   const date = new Date(ms);
   if (stepMs >= 24 * 3_600_000) {
@@ -88,5 +88,5 @@ export function tickLabel(ms: number, stepMs: number): string {
   const [hours, minutes, seconds] = date.toLocaleTimeString("en-GB").split(":");
   if (stepMs >= 60_000) return `${hours}:${minutes}`;
   if (stepMs >= 1000) return `${hours}:${minutes}:${seconds}`;
-  return `${seconds}.${String(date.getMilliseconds()).padStart(3, "0")} s`;
+  return `${hours}:${minutes}:${seconds}.${String(date.getMilliseconds()).padStart(3, "0")}`;
 }

@@ -60,9 +60,11 @@ class WorkerLanes {
   calls: Heartbeat["calls"];
   hasLeft = false;
   readonly address: string;
+  readonly name: string;
 
-  constructor(address: string) {
+  constructor({ address, name }: WorkerState) {
     this.address = address;
+    this.name = String(name).slice(0, coreLimits.statusText);
   }
 }
 
@@ -149,17 +151,17 @@ function pickFreeLane({ bars }: Timeline, { lanes, most }: LaneGroup, startMs: n
 }
 
 /** Adds a lane and returns its index, or −1 if the lane limit has been reached. */
-function newLane({ lanes }: Timeline, { address }: WorkerLanes, group: LaneGroup): number {
+function newLane({ lanes }: Timeline, { address, name }: WorkerLanes, group: LaneGroup): number {
   if (lanes.length >= coreLimits.timelineLanes) return -1;
   group.lanes.push(lanes.length);
   const thread = group.first + (group.lanes.length - 1) * group.step;
-  return lanes.push({ worker: address, thread }) - 1;
+  return lanes.push({ worker: address, name, thread }) - 1;
 }
 
-function ensureWorkerLanes({ workers }: Timeline, { address, nthreads }: WorkerState): WorkerLanes {
-  const lanes = getOrInsert(workers, address, () => new WorkerLanes(address));
+function ensureWorkerLanes({ workers }: Timeline, worker: WorkerState): WorkerLanes {
+  const lanes = getOrInsert(workers, worker.address, () => new WorkerLanes(worker));
   lanes.hasLeft = false;
-  lanes.threads.most = Math.max(1, nthreads);
+  lanes.threads.most = Math.max(1, worker.nthreads);
   return lanes;
 }
 
