@@ -29,7 +29,8 @@ class Places:
     def __init__(self, project: list[str]) -> None:
         self.project = project
         self._project = _prefixes(project)
-        self._libraries = _prefixes([os.path.dirname(os.__file__), OWN_FOLDER])
+        # Following the links of our own folder would make calls depend on the folders above it.
+        self._libraries = (*_prefixes([os.path.dirname(os.__file__)]), OWN_FOLDER + "/")
         temporary = _prefixes(["/tmp", os.environ.get("TMPDIR") or "/tmp"])
         made = (re.escape(root) + r"tmp\w{8}/" for root in temporary)
         self._generated = re.compile("|".join([GENERATED_FOLDER, *(f"^{one}" for one in made)]))
@@ -81,7 +82,8 @@ class Places:
         return not self.is_library(os.path.join(self.project[0], filename))
 
     def _judge_library(self, folder: str) -> bool:
-        return self.is_plainly_library(os.path.realpath(folder) + "/")
+        is_own = folder.startswith(OWN_FOLDER + "/")
+        return is_own or self.is_plainly_library(os.path.realpath(folder) + "/")
 
     def _is_generated(self, path: str) -> bool:
         """Whether a library has written a module, which is then neither stored nor unloaded.
