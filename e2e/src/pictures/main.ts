@@ -81,7 +81,7 @@ async function report(): Promise<void> {
   writeFileSync(file, readFileSync(file, "utf8").replaceAll(cwd, "/data/ada"));
   const browser = await startBrowser();
   try {
-    const page = await browser.newPage({ viewport: { width: 820, height: 926 } });
+    const page = await browser.newPage({ viewport: { width: 820, height: 944 } });
     await page.goto(pathToFileURL(file).href);
     await page.locator(".usage svg").last().waitFor();
     await page.screenshot({ path: join(images, "report.png") });

@@ -38,7 +38,7 @@ async function dashboardLink(acme: AcmeCommand): Promise<string> {
 async function checkWorkers(page: Page): Promise<void> {
   await expect.poll(() => textOf(page, ".headline"), slowly).toContain("6 of 6 threads busy");
   const workers = await page.locator(".workers tbody td:first-child").allInnerTexts();
-  expect(new Set(workers.map((text) => text.split(" on ")[1])).size).toBeGreaterThan(2);
+  expect(new Set(workers.map((text) => text.split(/\son /)[1])).size).toBeGreaterThan(2);
   await expect.poll(async () => (await textOf(page)).match(/fit RUNNING/g)).toHaveLength(6);
   // Charts are drawn on canvases, so their labels can only be read as they are drawn.
   await page.evaluate(`{

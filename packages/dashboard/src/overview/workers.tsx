@@ -77,8 +77,9 @@ export function Workers({ workers, atMs, bars }: WorkersProps) {
 
 const pageSize = 100;
 
-/** The workers of a batch system are named after their jobs, so only the address tells their machine. */
-const hostOf = ({ address }: WorkerStatus): string => address.replace(/^\w+:\/\/|:\d+$/g, "");
+/** Names the machine, which the name of a job's worker does not. In-process addresses have none. */
+const hostOf = ({ address }: WorkerStatus): string =>
+  /^(?:tcp|tls):\/\/(.+):\d+$/.exec(address)?.[1] ?? "this machine";
 
 const share = (part: number | null, total: number | null): number =>
   part === null || !total ? 0 : part / total;

@@ -134,14 +134,21 @@ const mapTaskPrefix = ({ name }: Pick<MapStatus, "name">): string => keySplit(ta
 /**
  * Counts the remaining calls of running maps, by function. Skips maps without a recent report, since their
  * clients may have been killed.
+ *
+ * @param weightOf - what one call of a map counts as
  */
-export function countRemainingCalls({ maps }: Activities, nowMs: number): Map<string, number> {
+export function countRemainingCalls(
+  { maps }: Activities,
+  nowMs: number,
+  weightOf: (map: MapStatus) => number = () => 1,
+): Map<string, number> {
   const counts = new Map<string, number>();
   for (const { status, lastReportMs } of maps.values()) {
     if (status.state !== "running" || nowMs - lastReportMs > coreLimits.probeAfterMs) continue;
     const { calls, done, failed } = status;
     const name = mapTaskPrefix(status);
-    counts.set(name, (counts.get(name) ?? 0) + Math.max(0, (calls ?? 0) - done - failed));
+    const remaining = Math.max(0, (calls ?? 0) - done - failed);
+    counts.set(name, (counts.get(name) ?? 0) + remaining * weightOf(status));
   }
   return counts;
 }

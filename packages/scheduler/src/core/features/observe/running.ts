@@ -9,7 +9,7 @@ import type { EngineState } from "../../engine/state.js";
 import { stateCode } from "../../engine/task-flags.js";
 import { coreLimits } from "../../limits.js";
 import { pythonStr } from "../waiting.js";
-import { type Activities, inputsOfCall } from "./activities.js";
+import { type Activities, countRemainingCalls, inputsOfCall } from "./activities.js";
 import { truncateMiddle } from "./failures.js";
 import type { Timeline } from "./timeline.js";
 
@@ -86,12 +86,17 @@ export function timeLeftMs(state: State): number | null {
   let remainingWorkMs = 0;
   let longestMs = 0;
   let overdueMs = 0;
+  // A map submits only its next few calls, so its tasks are a small part of its work.
+  const mapWorkMs = countRemainingCalls(state.activities, state.nowMs, ({ callMs }) => callMs ?? 0);
   for (const prefix of state.prefixes.values()) {
     const unfinishedCount = countUnfinished(prefix);
     if (unfinishedCount === 0) continue;
     const { durationUs, states } = prefix;
     if (durationUs < 0 || state.totalThreads === 0) return null;
-    remainingWorkMs += (unfinishedCount * durationUs) / 1000;
+    remainingWorkMs += Math.max(
+      (unfinishedCount * durationUs) / 1000,
+      mapWorkMs.get(prefix.name) ?? 0,
+    );
     if (unfinishedCount > (states[stateCode("processing")] as number))
       longestMs = Math.max(longestMs, durationUs / 1000);
   }
