@@ -445,7 +445,7 @@ itInSoak(
       "--update",
       "--no-observe",
     ];
-    expect(await project.succeeds(...map)).toContain("some results are outdated (data/a changed");
+    expect(await project.succeeds(...map)).toMatch(/some results are outdated \(.*data\/a changed/);
     for (const name of ["b", "c"]) utimesSync(project.path(`data/${name}`), 1, 1);
     expect(await project.succeeds(...map)).not.toContain("counts as output");
     expect(await resultsOf(project)).toEqual([10, 2, 3]);

@@ -271,7 +271,10 @@ export class Verdicts {
   #judgeObserved(attempt: Attempt, inquiry: Inquiry, isSource: boolean): void {
     const { observations, scripts } = this.#evidence;
     const isNamed = (path: string) =>
-      inquiry.groups.some(({ listing, files }) => listing === undefined && files.includes(path));
+      inquiry.groups.some(
+        ({ kind, listing, files }) =>
+          kind !== "mentioned" && listing === undefined && files.includes(path),
+      );
     const rule = (one: Difference) => {
       const [kind, name] = one.before;
       // Scripts count through the code's hash, but it knows only those that the call could have run.
