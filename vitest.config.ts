@@ -64,7 +64,7 @@ const long = [
   "e2e/src/{cli,security}/python.test.ts",
   "e2e/src/backend/contract.test.ts",
   "e2e/src/dashboard/{frames,page,page-calls}.test.ts",
-  "e2e/src/map/report-{arrays,causes,filter,plots}.test.ts",
+  "e2e/src/map/report-{arrays,causes,filter,plots,results}.test.ts",
 ];
 
 /** The same of one package. */

@@ -55,12 +55,14 @@ it("draws images in their colours and proportions, on a linear scale", async (co
   expect(await page.locator(".usage.seconds").textContent()).not.toContain("walltime");
 
   const unreadCall = await page.evaluate(`(() => {
-    const { omittedArrays } = JSON.parse(document.querySelector("script").textContent);
-    return [...Array(201).keys()].findLast((call) => !(call in omittedArrays));
+    const { returned } = JSON.parse(document.querySelector("script").textContent);
+    return [...Array(201).keys()].findLast((call) => !(call in returned));
   })()`);
   await page.getByLabel("Search calls").fill(`call = ${unreadCall}`);
   await expect.poll(() => textOf(page, ".arrays")).toContain("no room for the arrays of 1 call.");
   await page.locator(".calls tbody tr").click();
-  expect(await textOf(page, "dialog")).toContain("no room for this call's arrays");
+  expect(await textOf(page, "dialog")).toContain(
+    "no room for the rest of this call's result. Calls of this run returned photo, spot, tall.",
+  );
   expect(browser.complaints).toEqual([]);
 });

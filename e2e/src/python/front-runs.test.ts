@@ -23,7 +23,7 @@ it("compares the packages of another environment", { timeout }, (context) =>
 );
 
 it("shows inputs, results and failed calls as they were", { timeout }, (context) =>
-  expectFrontTests(pythonFor(context), "test_table"),
+  expectFrontTests(pythonFor(context), "test_table", "test_long_table"),
 );
 
 it("leaves idle workers next to no CPU time", { timeout }, (context) =>

@@ -88,7 +88,7 @@ const actions: Actions = {
     const { waitForExitCode, resultsCommand } = await import("./results-report.js");
     const { printRows } = await import("./results-rows.js");
     const waitExitCode = flags.wait ? await waitForExitCode(folder, flags) : 0;
-    if ((flags.table ?? flags.sort ?? flags.head) !== undefined)
+    if ((flags.table ?? flags.frame ?? flags.sort ?? flags.head) !== undefined)
       await printRows(folder, flags, print);
     else printOutcome(await resultsCommand(folder, flags, print, folderOrScript));
     process.exitCode ||= waitExitCode;

@@ -163,6 +163,7 @@ export {
   python,
   Queue,
   type QueueOptions,
+  type ReadResultsOptions,
   type ReadTableOptions,
   RegistrationError,
   RemoteError,

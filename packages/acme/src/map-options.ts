@@ -64,6 +64,7 @@ export interface ResultsFlags {
   consolidate?: boolean;
   tidy?: boolean;
   table?: TableFormat;
+  frame?: string;
   sort?: string;
   head?: number;
   /** The path of the HTML report, or true for the default path. */
@@ -244,6 +245,12 @@ function addResults(acme: Command, actions: MapActions): void {
     )
     .addOption(
       new Option(
+        "--frame <field>",
+        "print the rows of the data frames in this field, with their inputs; result_0 is the whole result",
+      ).conflicts(nonRowFlags),
+    )
+    .addOption(
+      new Option(
         "--sort <column>",
         "print the rows sorted, as --sort loss; --sort=-accuracy descends",
       ).conflicts(nonRowFlags),
@@ -257,7 +264,7 @@ function addResults(acme: Command, actions: MapActions): void {
       new Option(
         "--report [file]",
         "write an HTML report with plots (default: FOLDER/report.html)",
-      ).conflicts([...nonRowFlags, "table", "sort", "head"]),
+      ).conflicts([...nonRowFlags, "table", "frame", "sort", "head"]),
     )
     .option("--wait", "wait for the run to end, and exit with the code of acme map")
     .option("--json", "print JSON to stdout")

@@ -10,16 +10,16 @@ import { displayWidth, escapeControlChars, truncateToWidth } from "./terminal-te
 type Row = Readonly<Record<string, unknown>>;
 
 /**
- * Prints the table for `--table`, `--sort` or `--head`.
+ * Prints the table for `--table`, `--frame`, `--sort` or `--head`.
  *
  * @throws NoRunError, NoResultError; ArgumentError if there is no such column
  */
 export async function printRows(
   folder: string,
-  { name, table, sort, head }: ResultsFlags,
+  { name, table, frame, sort, head }: ResultsFlags,
   warn: (text: string) => void,
 ): Promise<void> {
-  const results = await readResults(folder, { name });
+  const results = await readResults(folder, { name, frame });
   for (const warning of [...(await describeChanges(folder, { name })), ...results.warnings])
     warn(`acme: WARNING: ${warning}\n`);
   if (table !== undefined) {
@@ -32,7 +32,7 @@ export async function printRows(
   const { lines, hidden } = alignedRows(results, rows, {
     sort,
     width,
-    isFromPython: results.isFromPython,
+    isFromPython: results.isFromPython && frame === undefined,
   });
   await print(lines.map((line) => `${line}\n`));
   if (hidden.length > 0)
@@ -89,7 +89,7 @@ export function alignedRows(
   // Columns in order of importance. An input with the same value in all shown rows has low priority, but is
   // still included because it may explain why these rows rank highest.
   const rankedNames = [
-    ...["call", sortColumn, ...(hasNonDoneRows ? ["status"] : [])],
+    ...[allColumns[0] as string, sortColumn, ...(hasNonDoneRows ? ["status"] : [])],
     ...[...inputColumns.filter(varies), ...resultColumns, ...inputColumns],
     ...["seconds", ...(hasNonDoneRows ? ["error"] : [])],
   ];

@@ -222,6 +222,7 @@ export {
   PythonReader,
   previewRun,
   pythonText,
+  type ReadResultsOptions,
   RepeatedDrawsError,
   type ResultRow,
   type ResultShape,

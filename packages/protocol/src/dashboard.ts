@@ -27,10 +27,12 @@ export {
   type Mean,
   type NoBestReason,
   type PageColumn,
+  type PageFrame,
   pageJson,
   type Repetitions,
   type RequestedLimit,
   type ResultsPage,
+  type ReturnedField,
   type Search,
 } from "./results-page.js";
 

@@ -27,8 +27,15 @@ export interface ResultsPage {
   /** Output by call number. Calls whose output was omitted have no entry. */
   readonly outputs: Readonly<Record<number, CallOutput>>;
   readonly previews: readonly ArrayPreview[];
-  /** For each call whose result was read for previews, the number of its arrays that got none. */
-  readonly omittedArrays: Readonly<Record<number, number>>;
+  /** For each call whose result was read for previews, the fields that the table does not show whole. */
+  readonly returned: Readonly<Record<number, readonly ReturnedField[]>>;
+  /** The names of the fields that any call has without a cell. */
+  readonly otherFields: readonly string[];
+  readonly frames: readonly PageFrame[];
+  /** If there are frames, the successful calls whose results were not searched for them. */
+  readonly unsearched: readonly number[];
+  /** The language in which to read a result, and the arguments that open this run in it. */
+  readonly reader: { readonly language: "python" | "javascript"; readonly args: string };
   readonly failures: readonly FailureGroup[];
   readonly requests: { readonly seconds?: RequestedLimit; readonly bytes?: RequestedLimit };
   readonly origin: readonly (readonly [name: string, text: string])[];
@@ -45,6 +52,8 @@ export interface PageColumn {
   /** `fixed` columns are in every table, for example `call`, `status` and `seconds`. */
   readonly role: "input" | "result" | "fixed";
   readonly values: readonly Cell[];
+  /** Set if the whole numbers among the values are floats, which a download writes as `1.0`. */
+  readonly isFloat?: boolean | undefined;
 }
 
 /**
@@ -114,6 +123,42 @@ export interface RequestedLimit {
   readonly what: string;
   /** One amount for all calls, or one per row. */
   readonly amount: number | readonly number[];
+}
+
+export interface ReturnedField {
+  readonly name: string;
+  /** The code that gets the field from the result, such as `["fits"][0]`. */
+  readonly access: string;
+  /** Undefined for a single value, which `text` shows whole. */
+  readonly type?: string | undefined;
+  readonly shape?: readonly number[] | undefined;
+  readonly text?: string | undefined;
+}
+
+/** The data frames, series or lists of records that calls returned in one field. */
+export interface PageFrame {
+  readonly name: string;
+  /** Set if they do not all fit. It then has only the first rows of the calls in `returned`. */
+  readonly isCut: boolean;
+  /** The call's number and inputs: the name of each in the run's table, and in the long table. */
+  readonly callColumns: readonly (readonly [source: string, name: string])[];
+  /** `isUnread` marks a column of objects, whose cells are missing. */
+  readonly columns: readonly {
+    readonly name: string;
+    readonly isFloat: boolean;
+    readonly isUnread: boolean;
+  }[];
+  readonly calls: Readonly<Record<number, CallRows>>;
+  /** The calls whose frame only Python can read. */
+  readonly unread: readonly number[];
+}
+
+export interface CallRows {
+  readonly rowCount: number;
+  /** The columns that this call's frame has, each with its place in `columns`. */
+  readonly cells: readonly (readonly [place: number, cells: readonly Cell[]])[];
+  /** Set if the frame has more rows or columns. */
+  readonly isCut?: boolean;
 }
 
 /** An array of one call, reduced to a curve or an image. */

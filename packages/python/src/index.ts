@@ -100,9 +100,12 @@ export {
 } from "./values/exceptions.js";
 export {
   type FieldNote,
+  type PartNote,
   pythonFields,
+  readFilledFields,
   readPickledFields,
   readPickledNotes,
+  readPickledParts,
 } from "./values/pickled-fields.js";
 export {
   type Frame,

@@ -17,7 +17,7 @@ export { EarlyCopy } from "./container/early-copy.js";
 export { EarlyFields } from "./container/field-collector.js";
 export { ownName } from "./container/fields.js";
 export { refersToFiles } from "./container/held-results.js";
-export { readFields } from "./container/object-files.js";
+export { readFields, tryAsArray } from "./container/object-files.js";
 export { changedCode, type ModuleOutline } from "./core/code-meaning.js";
 export {
   type Acceptance,
@@ -284,12 +284,20 @@ export {
 } from "./table/call-columns.js";
 export { logReader } from "./table/call-logs.js";
 export { columnNames } from "./table/column-names.js";
+export { FrameColumns } from "./table/frame-columns.js";
 export { createInputFields } from "./table/input-columns.js";
-export { type NumericArray, numericArrays } from "./table/numeric-arrays.js";
+export { isUnreadFrame } from "./table/long-table.js";
 export { type OpenTable, openTable } from "./table/open-table.js";
 export { PythonValues, type ResultForPython } from "./table/python-values.js";
-export { type RunResults, readResults } from "./table/read-results.js";
+export { type ReadResultsOptions, type RunResults, readResults } from "./table/read-results.js";
 export { readSerialized } from "./table/read-serialized.js";
+export type { FrameVector, ResultFrame } from "./table/result-frames.js";
+export {
+  type NumericArray,
+  objectParts,
+  outputParts,
+  type ResultPart,
+} from "./table/result-parts.js";
 export type { TableFormat } from "./table/results-table.js";
 export type { CallDetails, MapFields, ResultRow, TypedMap } from "./table/row-types.js";
 export { currentRunParts, findRunToRead, RunParts } from "./table/run-parts.js";

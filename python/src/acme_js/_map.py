@@ -227,9 +227,9 @@ class ParallelMap:
         """
         return config_of(self.func, self.n_inputs, self.results_container, self._used_options)
 
-    def table(self) -> pandas.DataFrame:
-        """Returns a data frame with a row per call, as :meth:`Run.table` does."""
-        return self.run.table()
+    def table(self, frame: str | None = None) -> pandas.DataFrame:
+        """Returns a row per call, or the rows of returned frames, as :meth:`Run.table` does."""
+        return self.run.table(frame)
 
     def to_xarray(self, *names: str) -> xarray.Dataset:
         """Returns the results as a labelled array, as :meth:`Run.to_xarray` does.

@@ -86,20 +86,34 @@ class Run:
         """The results of the calls, in the order of the inputs."""
         return Results(self)
 
-    def table(self) -> pandas.DataFrame:
+    def table(self, frame: str | None = None) -> pandas.DataFrame:
         """Returns a data frame with a row per call: inputs, scalar results, status, time, memory.
 
         Its index is the position in ``results``. It needs pandas.
+
+        >>> open_run("fits").table("effects").groupby("term")["beta"].mean()  # doctest: +SKIP
+
+        Parameters
+        ----------
+        frame:
+            A field that holds a data frame, a series or a list of dicts, or ``"result_0"`` for the
+            whole result. The table then has their rows, each with its ``call`` and inputs.
         """
         try:
             from acme_js._results._table import frame_of
         except ModuleNotFoundError:
             raise ModuleNotFoundError("table() needs pandas: install it", name="pandas") from None
         rows: list[dict[str, Any]] = []
-        meta = self._read({"op": "table"}, lambda event: rows.extend(rows_in(event)))
-        for warning in meta["warnings"]:
+        run = self if frame is None else self._at_present_version()
+        meta = run._read({"op": "table"}, lambda event: rows.extend(rows_in(event)))
+        for warning in meta["warnings" if frame is None else "runWarnings"]:
             warn(warning)
-        return frame_of(rows, meta["columns"], meta["inputColumns"])
+        calls = frame_of(rows, meta["columns"], meta["inputColumns"])
+        if frame is None:
+            return calls
+        from acme_js._results._long_table import long_table
+
+        return long_table(calls, meta["inputColumns"], run.results._read_all, frame)
 
     def to_xarray(self, *names: str) -> xarray.Dataset:
         """Returns a dataset with the grid's inputs as dimensions and a variable per result.
@@ -114,9 +128,7 @@ class Run:
             raise ModuleNotFoundError("to_xarray() needs xarray: install it", name="xarray")
         from acme_js._results._xarray import Rows, dataset_of
 
-        # The inputs and the results are separate requests, between which an update may move calls.
-        run = Run(self.folder, self.name)
-        run._which = {"version": self._read({"op": "version"}), **self._which}
+        run = self._at_present_version()
         rows = Rows()
         meta = run._read({"op": "table", "withLayout": True}, rows.add)
         return dataset_of(rows, meta, run.results._read_all, names)
@@ -183,6 +195,13 @@ class Run:
     def _look_up(self) -> dict[str, Any]:
         """Like ``describe``, but an observed call that uses it does not depend on the counts."""
         return self._read({"op": "describe", "isLookup": True})
+
+    def _at_present_version(self) -> Run:
+        """For reading inputs and results in two requests, between which an update may move calls.
+        """
+        run = Run(self.folder, self.name)
+        run._which = {"version": self._read({"op": "version"}), **self._which}
+        return run
 
     def _pinned(self, connection: Connection | None = None) -> Run:
         """Pins the run's version, so that reads raise if its function or inputs later change."""

@@ -48,8 +48,14 @@ export class RunReader {
     for await (const text of results.pythonRows())
       await this.#answers.send({ event: "rows", text });
     const { columns, inputColumns } = results;
-    const warnings = [...(await describeChanges(folder, { name })), ...results.warnings];
-    const metadata = { columns, inputColumns, warnings };
+    const changes = await describeChanges(folder, { name });
+    const warnings = [...changes, ...results.warnings];
+    const metadata = {
+      columns,
+      inputColumns,
+      warnings,
+      runWarnings: [...changes, ...results.runWarnings],
+    };
     if (!request.withLayout) return metadata;
     return { ...metadata, layout: await results.pythonLayout(), memoryBytes: machineMemoryBytes() };
   }

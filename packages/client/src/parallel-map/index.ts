@@ -19,6 +19,7 @@ export {
   OutputExistsError,
   OutputFolderError,
   pythonText,
+  type ReadResultsOptions,
   type ResultRow,
   ResultShapeError,
   ResultValueError,

@@ -1,5 +1,5 @@
 // Previews the arrays that calls returned, as curves in one chart or as images. The report contains the arrays
-// already downsampled. `Arrays` is the report's panel for all filtered calls, and `CallArrays` shows those of one
+// already downsampled. `Arrays` is the report's panel for all filtered calls, and `Group` also shows those of one
 // call in its drawer.
 import type { ArrayPreview } from "@acme/protocol/dashboard";
 import { groupBy } from "@acme/runtime/values";
@@ -45,52 +45,17 @@ export function Arrays({ run, rows, open }: { run: Run; rows: readonly number[];
 
 /** Whether a call has a result that was not searched for arrays, because of the report's limits. */
 const isUnread = (run: Run, row: number): boolean =>
-  run.column("status").values[row] === "done" && !(run.callAt(row) in run.page.omittedArrays);
-
-export function CallArrays({ run, row }: { run: Run; row: number }) {
-  const call = run.callAt(row);
-  const omittedCount = run.page.omittedArrays[call] ?? 0;
-  const hasValues = run.columns.some(
-    ({ role, values }) => role === "result" && values[row] !== null,
-  );
-  // In a large run of plain numbers, most calls are unread and lack nothing.
-  const mayLackArrays =
-    isUnread(run, row) &&
-    (run.page.previews.length > 0 ||
-      !hasValues ||
-      Object.keys(run.page.omittedArrays).length === 0);
-  const groups = useMemo(
-    () => groupPreviews(run.page.previews.filter((one) => one.call === call)),
-    [run, call],
-  );
-  return (
-    <>
-      {groups.map(([key, previews]) => (
-        <Group key={key} run={run} previews={previews} />
-      ))}
-      {mayLackArrays || omittedCount > 0 ? (
-        <>
-          <h3>Not shown</h3>
-          <p class="soft">
-            The report has no room for{" "}
-            {mayLackArrays ? "this call's arrays" : count(omittedCount, "more array")}. The run
-            folder has the whole result.
-          </p>
-        </>
-      ) : null}
-    </>
-  );
-}
+  run.column("status").values[row] === "done" && !(run.callAt(row) in run.page.returned);
 
 /** Groups the previews that can be drawn together: same name, and same kind (curve, colour image or other image). */
-const groupPreviews = (previews: readonly ArrayPreview[]) => [
+export const groupPreviews = (previews: readonly ArrayPreview[]) => [
   ...groupBy(
     previews,
     ({ name, image }) => `${name} ${image ? image.rgba === undefined : "curve"}`,
   ),
 ];
 
-function Group(props: Props) {
+export function Group(props: Props) {
   const { previews } = props;
   const [{ name, shape, image }] = previews as [ArrayPreview];
   const haveSameShape = previews.every((one) => String(one.shape) === String(shape));

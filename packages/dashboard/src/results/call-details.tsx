@@ -4,7 +4,7 @@ import { sizeText } from "@acme/runtime/text";
 import { useEffect, useRef } from "preact/hooks";
 import { duration } from "../shell/formats.js";
 import { DetailList, Preformatted } from "../shell/parts.js";
-import { CallArrays } from "./arrays.js";
+import { CallResults } from "./call-results.js";
 import type { Run } from "./run.js";
 import { Pairs } from "./summary.js";
 
@@ -45,9 +45,8 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
           ["Seed", run.detail("seed")?.values[row] ?? "–"],
         ]}
       />
-      <Values run={run} row={row} title="Inputs" of="input" />
-      <Values run={run} row={row} title="Results" of="result" />
-      <CallArrays run={run} row={row} />
+      <Inputs run={run} row={row} />
+      <CallResults run={run} row={row} />
       {error === null ? null : (
         <>
           <h3>Error</h3>
@@ -70,14 +69,14 @@ function errorText(error: string, stack = ""): string {
   return stack.includes(head) ? stack : `${error}\n${stack}`.trim();
 }
 
-function Values({ run, row, title, of }: { run: Run; row: number; title: string; of: string }) {
+function Inputs({ run, row }: { run: Run; row: number }) {
   const pairs = run.columns
-    .filter(({ role, values }) => role === of && (of === "input" || values[row] !== null))
+    .filter(({ role }) => role === "input")
     .map(({ name, values }) => [name, String(values[row])] as const);
   if (pairs.length === 0) return null;
   return (
     <>
-      <h3>{title}</h3>
+      <h3>Inputs</h3>
       <Pairs of={pairs} />
     </>
   );

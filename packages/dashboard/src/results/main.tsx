@@ -6,6 +6,7 @@ import { Arrays } from "./arrays.js";
 import { CallDetails } from "./call-details.js";
 import { Failures } from "./failures.js";
 import { FilterBar, SteadyHeight } from "./filter-bar.js";
+import { Frames } from "./frames.js";
 import { Plots } from "./plots.js";
 import { filterRows, noFilter } from "./row-filter.js";
 import { RowsTable } from "./rows-table.js";
@@ -27,6 +28,7 @@ function Report({ run }: { run: Run }) {
       <SteadyHeight isFiltered={isFiltered}>
         <Plots run={run} rows={rows} open={open} />
         <Arrays run={run} rows={rows} open={open} />
+        <Frames run={run} rows={rows} open={open} />
         <Failures run={run} rows={rows} open={open} />
       </SteadyHeight>
       <SteadyHeight isFiltered={isFiltered}>

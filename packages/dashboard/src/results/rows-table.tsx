@@ -1,9 +1,9 @@
 // The report's paginated table of the filtered rows, with column selection and CSV download.
 import { useMemo, useState } from "preact/hooks";
-import { count, number } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
 import { toCsv } from "./csv-text.js";
 import { DownloadButton } from "./download-button.js";
+import { Pager, usePages } from "./pager.js";
 import { type Order, type Selection, sortRows } from "./row-filter.js";
 import type { Column, OpenCall, Run } from "./run.js";
 
@@ -19,11 +19,7 @@ export function RowsTable({ run, selection: { rows, problem }, open }: Props) {
   const [order, setOrder] = useState<Order>({ name: run.calls.name, descends: false });
   const [names, setNames] = useState(() => defaultColumns(run));
   const sorted = useMemo(() => sortRows(run, rows, order), [run, rows, order]);
-  // Changing the filter or sort order returns to the first page.
-  const [page, setPage] = useState({ of: sorted, from: 0 });
-  const from = page.of === sorted ? page.from : 0;
-  const to = Math.min(from + pageRows, sorted.length);
-  const turnPage = (by: number) => () => setPage({ of: sorted, from: from + by * pageRows });
+  const pages = usePages(sorted, pageRows);
   // Put errors last, because they are wide and would push other columns out of sight.
   const columns = run.columns
     .filter(({ name }) => names.has(name))
@@ -42,27 +38,21 @@ export function RowsTable({ run, selection: { rows, problem }, open }: Props) {
         <table>
           <TableHeader columns={columns} order={order} onOrder={setOrder} />
           <tbody>
-            {sorted.slice(from, to).map((row) => (
+            {sorted.slice(pages.from, pages.to).map((row) => (
               <Row run={run} key={row} columns={columns} row={row} open={open} />
             ))}
           </tbody>
         </table>
       </div>
-      <div class="tools pages">
-        <button type="button" disabled={from === 0} onClick={turnPage(-1)}>
-          Previous
-        </button>
-        <button type="button" disabled={to === sorted.length} onClick={turnPage(1)}>
-          Next
-        </button>
-        <span class="soft" role="status">
-          {to === 0
-            ? problem === undefined
-              ? "No call matches. Logs and the messages of warnings are not searched."
-              : "No calls are shown until the filter is understood"
-            : `${number(from + 1)}–${number(to)} of ${count(sorted.length, "call")}`}
-        </span>
-      </div>
+      <Pager
+        pages={pages}
+        unit="call"
+        none={
+          problem === undefined
+            ? "No call matches. Logs and the messages of warnings are not searched."
+            : "No calls are shown until the filter is understood"
+        }
+      />
     </Panel>
   );
 }

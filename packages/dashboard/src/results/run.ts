@@ -24,13 +24,15 @@ export class Column implements PageColumn {
   readonly role: PageColumn["role"];
   readonly detail: PageColumn["detail"];
   readonly values: readonly Cell[];
+  readonly isFloat: PageColumn["isFloat"];
   readonly varies: boolean;
   #numbers: Float64Array | null | undefined;
   #levels: readonly Cell[] | undefined;
   #texts: ReadonlySet<string> | undefined;
   #countByRounded: ReadonlyMap<string, number> | undefined;
 
-  constructor({ name, role, detail, values }: PageColumn) {
+  constructor({ name, role, detail, values, isFloat }: PageColumn) {
+    this.isFloat = isFloat;
     this.detail = detail;
     this.name = name;
     this.role = role;

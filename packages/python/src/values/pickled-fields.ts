@@ -5,10 +5,11 @@ import { isPlainObject } from "@acme/runtime/values";
 import { type PickleNode, PyObject, PyTuple } from "../pickle/nodes.js";
 import { opcodes } from "../pickle/opcodes.js";
 import { readPickle } from "../pickle/read-pickle.js";
-import { PythonObject, readPythonPickle, ValueReader } from "./read-value.js";
+import { PythonObject, payloadOfPickle, readPythonPickle, ValueReader } from "./read-value.js";
 
 const fieldsSignature = Buffer.from("acme fields 1\n");
 const notesSignature = Buffer.from("acme notes 1\n");
+const partsSignature = Buffer.from("acme parts 1\n");
 
 /** Blocks follow the protocol's two bytes. Each has an opcode, a length, the data, and an opcode that drops it. */
 const [firstBlockAt, lengthAt, dataAt] = [2, 1, 5];
@@ -43,6 +44,22 @@ export type FieldNote = readonly [
 /** @internal Reads a result's field notes. Results stored by earlier releases have none. */
 export const readPickledNotes = (pickle: Uint8Array): readonly FieldNote[] =>
   (readBlock(pickle, notesSignature) ?? []) as FieldNote[];
+
+/** @internal A part of a result that is no scalar. `access` is the Python code that leads to it, such as `["a"].b`. */
+export type PartNote = readonly [
+  path: readonly string[],
+  access: string,
+  type: string,
+  shape: readonly number[] | null,
+];
+
+/** @internal Results stored by earlier releases have none. */
+export const readPickledParts = (pickle: Uint8Array): readonly PartNote[] =>
+  (readBlock(pickle, partsSignature) ?? []) as PartNote[];
+
+/** @internal Like `readPickledFields`, but with the values of the other fields too. */
+export const readFilledFields = (pickle: Uint8Array): Record<string, unknown> | undefined =>
+  pythonFields(new PythonObject("object", payloadOfPickle(pickle)));
 
 /**
  * Returns the scalar fields of a dataclass, named tuple, pandas `Series` or tuple, as nested objects. Other

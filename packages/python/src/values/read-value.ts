@@ -42,13 +42,15 @@ const { headerBytes: pickleHeader } = new Serialized({ serializer: "pickle", wri
   new Uint8Array(),
 ]);
 
+export const payloadOfPickle = (bytes: Uint8Array): Serialized =>
+  new Serialized(pickleHeader, [bytes]);
+
 /**
  * Reads a pickle without out-of-band buffers, such as a file. Handles in the result keep `bytes` alive.
  *
  * @throws PickleFormatError if the pickle is damaged; LimitError
  */
-export const readPythonPickle = (bytes: Uint8Array): unknown =>
-  readPython(new Serialized(pickleHeader, [bytes]));
+export const readPythonPickle = (bytes: Uint8Array): unknown => readPython(payloadOfPickle(bytes));
 
 /** Reads the `exception` and `traceback` fields of a message. Each may be a pickle or a serialized payload. */
 export function readPythonException(

@@ -1,9 +1,10 @@
 """Makes a Python result readable without Python, for the run's table and container.
 
-A pickle cannot be read without its classes. So the entry point, ``with_fields``, puts up to three
+A pickle cannot be read without its classes. So the entry point, ``with_fields``, puts up to four
 blocks before it: the result's named scalars (``_Outline``), other scalars such as a ``Decimal`` as
-numbers or text (``_Notes``), and the columns of its data frames (``_Frames``). It also records the
-names and types of a tuple's members, and names the part of a result that cannot be pickled.
+numbers or text (``_Notes``), the types of its other parts (``parts_of``), and the columns of its
+data frames (``_Frames``). It also records the names and types of a tuple's members, and names the
+part of a result that cannot be pickled.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ import datetime
 import enum
 import errno
 import itertools
+import keyword
 import numbers
 import os
 import pickle
@@ -28,9 +30,12 @@ FIELDS_MAX = 1500
 DEPTH_MAX = 16
 #: Longer strings are stored only in the complete value.
 TEXT_MAX = 16_384
+#: The report shortens longer strings, and needs to know how they are read.
+CELL_CHARS = 300
 #: The prefixes by which ``pickled-fields.ts`` recognizes the blocks.
 SIGNATURE = b"acme fields 1\n"
 NOTES_SIGNATURE = b"acme notes 1\n"
+PARTS_SIGNATURE = b"acme parts 1\n"
 FRAMES_SIGNATURE = b"acme frames 1\n"
 #: A block's length has 32 bits, and the client reads a pickle in one piece.
 FRAMES_BYTES = 2**29
@@ -90,7 +95,7 @@ def _unstorable_text(stored: Callable[[Any, str], Any], value: Any, error: Excep
 
     path: list[str] = []
     while len(path) < DEPTH_MAX:
-        name, part = next((one for one in _parts_of(value) if fails(one[1])), (None, value))
+        name, part = next((one for one in _members_of(value) if fails(one[1])), (None, value))
         if name is None:
             break
         path.append(name)
@@ -105,7 +110,7 @@ def _unstorable_text(stored: Callable[[Any, str], Any], value: Any, error: Excep
     )
 
 
-def _parts_of(value: Any) -> list[tuple[str, Any]]:
+def _members_of(value: Any) -> list[tuple[str, Any]]:
     try:
         entries = value if isinstance(value, dict) else entries_of(value, is_whole=False)
     except Exception:
@@ -144,7 +149,7 @@ def _pieces(parts: list[Any]) -> list[pickle.PickleBuffer]:
 def _pickle_with_fields(
     pickled: bytes, value: Any, frame_of: Callable[[Any], Any] | None
 ) -> list[Any]:
-    """Prepends the fields, notes and frames to a pickle, as bytes that any unpickler discards."""
+    """Prepends the blocks to a pickle, as bytes that any unpickler discards."""
     blocks = []
     # The user's properties and mappings may raise. Store the result anyway.
     with contextlib.suppress(Exception):
@@ -153,6 +158,8 @@ def _pickle_with_fields(
             blocks.append((SIGNATURE, pickle.dumps(fields, 4)))
         if notes := list(_Notes().of(value, [], is_outlined=True)):
             blocks.append((NOTES_SIGNATURE, pickle.dumps(notes, 4)))
+        if described := [[list(path), way, *_kind_of(one)] for path, way, one in parts_of(value)]:
+            blocks.append((PARTS_SIGNATURE, pickle.dumps(described, 4)))
     with contextlib.suppress(Exception):
         if frame_of is not None and (parts := _Frames(frame_of).parts_of(value)):
             block = pickle.dumps(parts, 4)
@@ -208,6 +215,63 @@ class _Frames:
             parts += self._of(entry, [*path, str.__str__(name)], is_readable and is_dict)
         is_one_value = fields is None or (is_readable and is_dict)
         return as_it_is if is_one_value and self._count == count else parts
+
+
+def parts_of(result: Any) -> list[tuple[tuple[str, ...], str, Any]]:
+    """Lists the parts of a result that are no scalars: each path, the code that leads to it, such
+    as ``["fits"][0].table``, and its value. As in ``_Frames``, only a list with frames is opened.
+    """
+    may_have_frames = "pandas" in sys.modules or "polars" in sys.modules
+    entries_left = FRAME_SEARCH_MAX
+
+    def visit(value: Any, path: tuple[str, ...], access: str, is_exact: bool) -> list[Any]:
+        nonlocal entries_left
+        whole = [(path or ("result_0",), access, value)]
+        if is_frame(value) or len(path) >= DEPTH_MAX or entries_left <= 0:
+            return whole
+        fields = entries_of(value, is_whole=not path)
+        entries = _items_of(value, not path) if fields is None and may_have_frames else fields
+        if not entries:
+            return whole
+        entries_left -= len(entries)
+        keys = value if isinstance(value, Mapping) else range(len(entries))
+        parts = []
+        for key, (name, entry) in zip(keys, entries.items()):
+            if _single(entry) is OTHER or (type(entry) is str and len(entry) > CELL_CHARS):
+                step = _step(value, key, name) if is_exact else ""
+                parts += visit(entry, (*path, str.__str__(name)), access + step, step != "")
+        return parts if fields or any(is_frame(one) for _, _, one in parts) else whole
+
+    return visit(result, (), "", True) if _single(result) is OTHER else []
+
+
+def is_frame(value: Any) -> bool:
+    libraries = (sys.modules.get(name) for name in ("pandas", "polars"))
+    return any(isinstance(value, (one.DataFrame, one.Series)) for one in libraries if one)
+
+
+def _step(parent: Any, key: Any, name: str) -> str:
+    """Returns the code that gets an entry from its parent, or nothing if its key has no literal."""
+    if not isinstance(parent, (Mapping, list, tuple)) or dataclasses.is_dataclass(parent):
+        return f".{name}" if name.isidentifier() and not keyword.iskeyword(name) else ""
+    parts = [_single(one) for one in (key if type(key) is tuple else [key])]
+    if not all(type(one) in _SCALARS and repr(one) not in ("nan", "inf", "-inf") for one in parts):
+        return ""
+    literal = tuple(parts) if type(key) is tuple else parts[0]
+    return f"[{literal!r}]" if literal == key else ""
+
+
+def _kind_of(value: Any) -> tuple[str, list[int] | None]:
+    """Returns the type, with that of the elements, and the shape or length."""
+    name = type(value).__name__
+    if isinstance(value, (list, tuple, set, frozenset, dict, str, bytes, bytearray)):
+        return name, [len(value)]
+    with contextlib.suppress(Exception):
+        shape = [int(size) for size in value.shape if isinstance(size, numbers.Integral)]
+        if len(shape) == len(value.shape):
+            has_dtype = hasattr(value, "dtype") and not is_frame(value)
+            return f"{name} of {value.dtype}" if has_dtype else name, shape
+    return name, None
 
 
 def _items_of(value: Any, is_whole: bool) -> dict[str, Any] | None:

@@ -8,11 +8,14 @@ import {
   type FieldNote,
   type Frame,
   type FramePart,
+  type PartNote,
   PythonObject,
   pickleLimits,
+  readFilledFields,
   readPickledFields,
   readPickledFrames,
   readPickledNotes,
+  readPickledParts,
   readPythonPickle,
 } from "@acme/python";
 import { isPlainObject, orElse } from "@acme/runtime/values";
@@ -60,7 +63,11 @@ interface StoredDataFrame {
 
 /** The fields in one file. */
 export interface StoredFields {
+  /** The decoded value, in which Python's records are opaque. */
+  readonly value: unknown;
   readonly fields: readonly Field[];
+  /** Only with the option `withParts`. */
+  readonly parts: readonly PartNote[];
   readonly notes: readonly FieldNote[];
   /** Only with the option `withFrames`. */
   readonly frames: readonly StoredDataFrame[];
@@ -73,15 +80,17 @@ export interface StoredFields {
 interface ReadOptions {
   readonly readsAll?: boolean;
   readonly withFrames?: boolean;
+  readonly withParts?: boolean;
 }
 
 /**
- * @param options - set `readsAll` to read large arrays too, and `withFrames` for data frames
+ * @param options - set `readsAll` to read large arrays too, `withFrames` for data frames, and `withParts`
+ *   for the other values in Python's records and their types
  * @throws errors of the file system; other errors if the file is damaged
  */
 export function readFields(
   file: ObjectFile,
-  { readsAll = false, withFrames = false }: ReadOptions = {},
+  { readsAll = false, withFrames = false, withParts = false }: ReadOptions = {},
 ): StoredFields {
   const { name, output } = file;
   const start = readCheckedStart(file);
@@ -89,10 +98,10 @@ export function readFields(
   const isWhole = start.size <= pickleLimits.pickleBytes;
   const length = isWhole ? start.size : resultLimits.pickleStartBytes;
   const pickle = name.endsWith(".pickle") && readPart(start, { at: 0, length });
-  const value = pickle
-    ? pickledValue(pickle, isWhole)
+  const { value, record } = pickle
+    ? decodePickle(pickle, isWhole, withParts)
     : decodeLazily(start, readsAll ? undefined : unread);
-  const fields = flattenFields(value, output === undefined ? [] : [output])
+  const fields = flattenFields(record, output === undefined ? [] : [output])
     .filter((field) => field.path.length > 0 || !isNullish(field.value))
     .map((field) => ({
       path: field.path.length > 0 ? field.path : ["result_0"],
@@ -100,6 +109,8 @@ export function readFields(
     }));
   const parts = pickle && isWhole && withFrames ? readPickledFrames(pickle) : [];
   return {
+    value,
+    parts: pickle && withParts ? readPickledParts(pickle) : [],
     fields: parts.length === 0 ? fields : fieldsBesideFrames(fields, parts),
     frames: parts.flatMap(([path, kind, frame]) =>
       kind === "frame"
@@ -126,13 +137,15 @@ function fieldsBesideFrames(fields: readonly Field[], parts: readonly FramePart[
 }
 
 /**
- * Decodes a pickle. Objects that only Python can read are replaced by the plain fields that Python stored
- * with them. So is a value that is too large to decode.
+ * Decodes a pickle. In `record`, objects that only Python can read are replaced by the plain fields that Python
+ * stored with them. So is a value that is too large to decode.
  */
-function pickledValue(pickle: Uint8Array, isWhole: boolean): unknown {
-  const fields = readPickledFields(pickle);
+function decodePickle(pickle: Uint8Array, isWhole: boolean, fillsFields: boolean) {
   const value = isWhole ? decodeWithinLimits(pickle) : opaqueObject();
-  return fields === undefined ? value : withFields(value, fields);
+  const filled =
+    fillsFields && isWhole ? orElse(() => readFilledFields(pickle), undefined) : undefined;
+  const fields = filled ?? readPickledFields(pickle);
+  return { value, record: fields === undefined ? value : withFields(value, fields) };
 }
 
 const opaqueObject = () => readPythonPickle(Buffer.from("cbuiltins\nobject\n)R."));
@@ -166,8 +179,8 @@ function decodeLazily(start: FileStart, unread: Map<ArrayBufferLike, number> | u
   });
   const value = decodeValue(frames, { skipsCode: true, copyBuffers: false });
   const isTuple = Array.isArray(value) && Buffer.compare(frames.at(-1)!, tupleFrame) === 0;
-  if (!isTuple || value.length > resultLimits.fields) return value;
-  return Object.fromEntries(value.map((output, k) => [`result_${k}`, output]));
+  if (!isTuple || value.length > resultLimits.fields) return { value, record: value };
+  return { value, record: Object.fromEntries(value.map((output, k) => [`result_${k}`, output])) };
 }
 
 const isNullish = (value: unknown): boolean => value === undefined || value === null;

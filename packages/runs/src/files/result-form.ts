@@ -21,6 +21,8 @@ export interface ResultForm {
   readonly empty?: readonly number[];
   /** The outputs that were a bigint. Other 64-bit integers are read as numbers if they fit. */
   readonly bigints?: readonly number[];
+  /** The outputs that were a `Buffer` or Python's `bytes`, and so no series of numbers. */
+  readonly bytes?: readonly number[];
 }
 
 /** Returns the form of a result that is not stacked, or undefined if it needs none. */
@@ -31,9 +33,11 @@ export function formOf(value: unknown, { arrays }: StoredOutputs): ResultForm | 
   const outputs = isSplit ? (value as readonly unknown[]) : [value];
   const empty: number[] = [];
   const bigints: number[] = [];
+  const bytes: number[] = [];
   outputs.forEach((output, k) => {
     if (Array.isArray(output) && output.length === 0) empty.push(k);
     else if (typeof output === "bigint") bigints.push(k);
+    else if (Buffer.isBuffer(output)) bytes.push(k);
   });
   const isAmbiguous = {
     scalar: false,
@@ -41,8 +45,13 @@ export function formOf(value: unknown, { arrays }: StoredOutputs): ResultForm | 
     list: true,
     tuple: outputs.length === 1,
   }[of];
-  if (!isAmbiguous && empty.length + bigints.length === 0) return undefined;
-  return { of, ...(empty.length > 0 && { empty }), ...(bigints.length > 0 && { bigints }) };
+  if (!isAmbiguous && empty.length + bigints.length + bytes.length === 0) return undefined;
+  return {
+    of,
+    ...(empty.length > 0 && { empty }),
+    ...(bigints.length > 0 && { bigints }),
+    ...(bytes.length > 0 && { bytes }),
+  };
 }
 
 function kindOf(value: unknown): ReturnedKind {

@@ -1,4 +1,5 @@
 // Opens the table of a run, and collects warnings about its content.
+import { shellQuote } from "@acme/runtime/text";
 import { resultLimits } from "../limits.js";
 import { warningsOf } from "../records/run-description.js";
 import type { CallState, RunState } from "../state/run-state.js";
@@ -26,6 +27,7 @@ export async function openTable(state: RunState, calls?: readonly CallState[]): 
     ...(table.partlyShown.length > 0
       ? [omittedColumnsText(table.partlyShown, " for some calls")]
       : []),
+    ...(table.resultColumns.length === 0 ? table.frames.slice(0, 1).map(onlyFramesText) : []),
   ];
   return { state, table, warnings, runWarnings };
 }
@@ -36,6 +38,10 @@ function omittedColumnsText(names: readonly string[], qualifier = ""): string {
   const reason = "it shows only single numbers, texts and times; the results are complete";
   return `the table leaves out ${nameList}${qualifier}: ${reason}`;
 }
+
+const onlyFramesText = (name: string): string =>
+  `the table has one row per call, and no data frames: table(${JSON.stringify(name)}) in Python, or ` +
+  `--frame ${shellQuote(name)} in the shell, gives their rows`;
 
 const noInputsWarning =
   "the table has no inputs: those of a generator are recorded when the run ends, and very large ones " +

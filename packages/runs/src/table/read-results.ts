@@ -11,7 +11,8 @@ import { folderOf, type RunTarget, type WhichRun } from "../records/find-run.js"
 import { lastEarlierRevision } from "../records/migrations/schemas.js";
 import { type CallState, RunState, type StoredResult } from "../state/run-state.js";
 import { logReader } from "./call-logs.js";
-import { openTable } from "./open-table.js";
+import { openLongTable } from "./long-table.js";
+import { type OpenTable, openTable } from "./open-table.js";
 import { prefetch } from "./prefetch.js";
 import { buildPythonLayout, type PythonLayout } from "./python-layout.js";
 import { readObject } from "./read-serialized.js";
@@ -25,9 +26,18 @@ import {
 } from "./results-table.js";
 import type { CallDetails, MapFields, ResultRow, TypedMap } from "./row-types.js";
 import { findRunToRead, RunParts } from "./run-parts.js";
-import { type RowSelection, selectRows } from "./select-rows.js";
+import { type RowSelection, type RowSource, selectRows } from "./select-rows.js";
 import { arrayShapes, finishedCall, positionOf, readCallArrays } from "./stored-calls.js";
 import type { TableRows } from "./table-rows.js";
+
+/** Options of {@link readResults}. */
+export interface ReadResultsOptions extends WhichRun {
+  /**
+   * A field that holds a data frame or a list of records, or `result_0` for the whole result. The table then has
+   * their rows, each with its call's `call` and inputs, and without `status` and the columns after it.
+   */
+  readonly frame?: string | undefined;
+}
 
 /** A snapshot of a run's results from {@link readResults}. Iterating streams one row per call, in input order. */
 export interface RunResults<Fields extends object = Record<string, unknown>>
@@ -44,6 +54,8 @@ export interface RunResults<Fields extends object = Record<string, unknown>>
   readonly isFromPython: boolean;
   /** Warnings about possibly outdated results and about data missing from the table; usually empty. */
   readonly warnings: readonly string[];
+  /** @internal Those of `warnings` that are not about the columns of results. */
+  readonly runWarnings: readonly string[];
   /**
    * Reads the rows into an array; `{ sort: "loss", head: 5 }` gives the five lowest.
    *
@@ -109,26 +121,30 @@ export function readResults<Args, Result, Fields extends object = MapFields<Args
  */
 export function readResults<Fields extends object = Record<string, unknown>>(
   target: RunTarget,
-  which?: WhichRun,
+  options?: ReadResultsOptions,
 ): Promise<RunResults<Fields>>;
 export async function readResults<Fields extends object>(
   target: RunTarget,
-  which: WhichRun = {},
+  options: ReadResultsOptions = {},
 ): Promise<RunResults<Fields>> {
   type Row = Fields & ResultRow & Omit<CallDetails, keyof Fields>;
-  checkOptions(["name"], which);
+  checkOptions(["name", "frame"], options);
+  const { frame, ...which } = options;
   const storedRun = await findRunToRead(folderOf(target), which);
   const streams = (storedRun.run.count ?? Number.POSITIVE_INFINITY) > resultLimits.callsKept;
   const state = await RunState.load(storedRun, { streams });
   const openedTable = await openTable(state, streams ? undefined : await state.calls());
-  const { table, warnings } = openedTable;
-  const { columns } = table;
+  const { table } = openedTable;
+  const parts = new RunParts(state, table);
+  const longTable =
+    frame === undefined ? undefined : await openLongTable(openedTable, frame, parts);
+  const source = longTable ?? table;
+  const { columns } = source;
   const guardedColumns = new Set<string>();
   const readLog = logReader(storedRun);
-  const parts = new RunParts(state, table);
   async function* iterateRows(selection: RowSelection = {}): AsyncGenerator<Row> {
     await parts.note("table");
-    for await (const batch of selectRows(table, selection)) {
+    for await (const batch of selectRows(source, selection)) {
       for (const cells of batch) {
         const fields = columns.map((name, k) => [name, withPlainNumbers(cells[k])]);
         yield Object.fromEntries(fields) as Row;
@@ -137,19 +153,20 @@ export async function readResults<Fields extends object>(
   }
   return {
     get count() {
-      return parts.noted("count", state.count);
+      return parts.noted("count", (longTable ?? state).count);
     },
     get columns() {
       return parts.noted("columns", columns);
     },
     get inputColumns() {
-      return parts.noted("columns", table.inputColumns);
+      return parts.noted("columns", source.inputColumns);
     },
     get resultColumns() {
-      return parts.noted("columns", table.resultColumns);
+      return parts.noted("columns", source.resultColumns);
     },
     isFromPython: table.isFromPython,
-    warnings,
+    warnings: (longTable ?? openedTable).warnings,
+    runWarnings: openedTable.runWarnings,
     guardedColumns,
     [Symbol.asyncIterator]: iterateRows,
     async rows(selection) {
@@ -159,7 +176,7 @@ export async function readResults<Fields extends object>(
     },
     async *text(format = "csv", selection = {}) {
       await parts.note("table");
-      yield* streamText(table, format, selection, guardedColumns);
+      yield* streamText(source, format, selection, guardedColumns);
     },
     async *pythonRows() {
       await parts.note("table");
@@ -167,12 +184,7 @@ export async function readResults<Fields extends object>(
       for await (const batch of table.read({ isExact: true })) yield `${batch.map(textOf).join()},`;
     },
     pythonLayout: () => buildPythonLayout(openedTable),
-    async value<T>(call: number) {
-      await parts.note(`call ${call}`);
-      const finished = await finishedCall(state, requirePosition(state, call));
-      const content = (await prefetch([finished])).get(finished.result);
-      return (await valueOfCall(state, table, finished, content)) as T;
-    },
+    value: <T>(call: number) => readValue(openedTable, parts, call) as Promise<T>,
     async log(call) {
       await parts.note(`log ${call}`);
       requirePosition(state, call);
@@ -181,8 +193,19 @@ export async function readResults<Fields extends object>(
   };
 }
 
+async function readValue(
+  { state, table }: OpenTable,
+  parts: RunParts,
+  call: number,
+): Promise<unknown> {
+  await parts.note(`call ${call}`);
+  const finished = await finishedCall(state, requirePosition(state, call));
+  const content = (await prefetch([finished])).get(finished.result);
+  return valueOfCall(state, table, finished, content);
+}
+
 async function* streamText(
-  table: TableRows,
+  table: RowSource,
   format: TableFormat,
   selection: RowSelection,
   guardedColumns: Set<string>,

@@ -3,7 +3,14 @@ import { ArgumentError, checkOptions } from "@acme/protocol";
 import { compareKeys, type SortKey, toSortKey } from "@acme/runtime/values";
 import { firstOf } from "../core/plan-text.js";
 import { resultLimits } from "../limits.js";
-import type { TableRows } from "./table-rows.js";
+
+/** The table with one row per call, or a long table. */
+export interface RowSource {
+  readonly columns: readonly string[];
+  readonly inputColumns: readonly string[];
+  readonly resultColumns: readonly string[];
+  read(): AsyncIterable<unknown[][]>;
+}
 
 /** Which rows of a run's table to read, and in which order. */
 export interface RowSelection {
@@ -27,7 +34,7 @@ interface KeyedRow {
  *
  * @throws ArgumentError before any row is read
  */
-export function selectRows(table: TableRows, selection: RowSelection): AsyncIterable<unknown[][]> {
+export function selectRows(table: RowSource, selection: RowSelection): AsyncIterable<unknown[][]> {
   checkOptions(["sort", "head"], selection);
   const { sort, head = Number.POSITIVE_INFINITY } = selection;
   if (!(head >= 0) || Math.floor(head) !== head) {
@@ -44,7 +51,7 @@ export function selectRows(table: TableRows, selection: RowSelection): AsyncIter
   );
 }
 
-async function* firstRows(table: TableRows, head: number): AsyncGenerator<unknown[][]> {
+async function* firstRows(table: RowSource, head: number): AsyncGenerator<unknown[][]> {
   let remainingRows = head;
   for await (const batch of table.read()) {
     yield batch.slice(0, remainingRows);
@@ -54,11 +61,13 @@ async function* firstRows(table: TableRows, head: number): AsyncGenerator<unknow
 }
 
 async function* sortedRows(
-  table: TableRows,
+  table: RowSource,
   { name, descends }: { readonly name: string; readonly descends: boolean },
   head: number,
 ): AsyncGenerator<unknown[][]> {
-  const [column, status] = [table.columns.indexOf(name), table.columns.indexOf("status")];
+  const { columns, inputColumns, resultColumns } = table;
+  // A long table ends with its results, among which `status` would be the user's.
+  const [column, status] = [columns.indexOf(name), 1 + inputColumns.length + resultColumns.length];
   const compare = (a: KeyedRow, b: KeyedRow) =>
     Number(b.isDone) - Number(a.isDone) || compareKeys(a.key, b.key, descends);
   let keptRows: KeyedRow[] = [];

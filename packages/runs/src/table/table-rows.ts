@@ -3,6 +3,7 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { NDArray } from "@acme/hdf5";
+import { PythonObject } from "@acme/python";
 import { isGone } from "@acme/runtime/files";
 import { getOrInsert, sizeOf } from "@acme/runtime/values";
 import { type Field, fieldKey, fieldNames, toScalar } from "../container/fields.js";
@@ -23,6 +24,7 @@ import {
   resultFields,
   type TableField,
 } from "./result-fields.js";
+import { isFrameType } from "./result-frames.js";
 import type { ResultRow } from "./row-types.js";
 import { arrayShapes, arraysIn, readCallArrays } from "./stored-calls.js";
 
@@ -41,7 +43,11 @@ interface FieldKinds {
   unshown: boolean;
   /** A value whose cell stays empty if the field becomes a column. */
   blank: boolean;
+  /** A data frame or series. */
+  frame: boolean;
 }
+
+type NamedField = FieldKinds & { readonly name: string };
 
 /** Like `fieldKey`, but quick for the usual path of one name. */
 function keyOf(path: readonly string[]): string {
@@ -69,6 +75,7 @@ class FieldSurvey {
       regular: false,
       unshown: false,
       blank: false,
+      frame: false,
     });
     const kinds = getOrInsert(this.seen, key, newKinds);
     for (const field of fields) kinds[field] = true;
@@ -104,6 +111,9 @@ export class TableRows {
   unshown: readonly string[] = [];
   /** The names of results that have a column, but whose values it cannot show for some calls. */
   partlyShown: readonly string[] = [];
+  /** The names of all results that some call has without a cell, and of those that are data frames. */
+  withoutCell: readonly string[] = [];
+  frames: readonly string[] = [];
   /** The input columns that are not arguments of the function. */
   extraInputs: readonly string[] = [];
   inputSources: readonly ColumnSource[] = [];
@@ -157,11 +167,7 @@ export class TableRows {
     const resultColumnFields = namedFields.filter(
       ({ scalar, other, array }) => !array && (scalar || !other),
     );
-    table.unshown = namedFields
-      .filter(({ unshown, scalar, array }) => unshown || (table.isFromPython && scalar && array))
-      .filter((field) => !resultColumnFields.includes(field))
-      .map(({ name }) => name);
-    table.partlyShown = resultColumnFields.filter(({ blank }) => blank).map(({ name }) => name);
+    table.#noteOmitted(namedFields, resultColumnFields);
     table.#inputColumnIndexes = new Map(inputPaths.map((path, k) => [keyOf(path), 1 + k]));
     table.#resultColumnIndexes = new Map(
       resultColumnFields.map(({ path }, k) => [keyOf(path), 1 + inputPaths.length + k]),
@@ -184,6 +190,19 @@ export class TableRows {
     return table;
   }
 
+  #noteOmitted(fields: readonly NamedField[], withColumn: readonly NamedField[]): void {
+    const namesOf = (some: readonly NamedField[]) => some.map(({ name }) => name);
+    const omitted = fields.filter((field) => !withColumn.includes(field));
+    this.unshown = namesOf(
+      omitted.filter(
+        ({ unshown, scalar, array }) => unshown || (this.isFromPython && scalar && array),
+      ),
+    );
+    this.partlyShown = namesOf(withColumn.filter(({ blank }) => blank));
+    this.withoutCell = [...namesOf(omitted), ...this.partlyShown];
+    this.frames = namesOf(omitted.filter(({ frame }) => frame));
+  }
+
   #surveyResult(at: number, result: StoredResult, survey: FieldSurvey, content?: Buffer): void {
     const shapes = arrayShapes(result.written);
     const size = sizeOf(shapes.get("result_0") ?? [0]);
@@ -198,6 +217,8 @@ export class TableRows {
       for (const field of fields) {
         const { path, value, isExtra, isUnshown } = field;
         if (hasNoCell(field)) survey.record(path, "blank");
+        if (value instanceof PythonObject && isFrameType(value.typeName))
+          survey.record(path, "frame");
         if (isExtra) survey.record(path, "extra");
         if (isUnshown) survey.record(path, "other", "unshown");
         else if (value === undefined || value === null) survey.record(path);

@@ -31,6 +31,9 @@ export const reportLimits = Object.freeze({
   previewCalls: 200,
   previewArrays: 8,
   previewsBytes: 3_000_000,
+  /** Whole long tables, which also count towards `tableBytes`. Of a larger one, each preview has the first rows. */
+  framesBytes: 6_000_000,
+  frameHeadRows: 10,
   /** The bytes that may be read for previews, per result and in total. */
   resultBytes: 128 * 2 ** 20,
   resultsBytes: 512 * 2 ** 20,

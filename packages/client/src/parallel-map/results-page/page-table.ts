@@ -97,6 +97,7 @@ export async function readPageTable(
       name,
       detail: detailColumns[at - (table.columns.length - detailColumns.length)],
       role: columnRole(name, values),
+      isFloat: labels?.areFloats,
       values: labels?.disambiguate(values) ?? values,
     })),
     notes.filter((note) => note !== false),
@@ -111,6 +112,11 @@ class Labels {
   /** The rows of each label, by its text in Python. */
   readonly #rows = new Map<string, { readonly label: unknown; readonly rows: number[] }>();
   #count = 0;
+
+  get areFloats(): boolean {
+    const labels = Array.from(this.#rows.values(), ({ label }) => label);
+    return labels.some(isWholeFloat) && !labels.some(Number.isInteger);
+  }
 
   /** Returns the cell for the label of the next row. */
   add(label: unknown): Cell {
@@ -139,7 +145,7 @@ class Labels {
   }
 }
 
-function toCell(value: unknown): Cell {
+export function toCell(value: unknown): Cell {
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
   if (typeof value !== "number" && !isWholeFloat(value)) return jsonText(value);
   return Number.isFinite(Number(value)) ? Number(value) : String(value);

@@ -23,7 +23,8 @@ import { isParsedFile } from "../rerun/configs.js";
 import { storedRequests } from "../rerun/stored-requests.js";
 import { reportLimits } from "./limits.js";
 
-export async function readRunOrigin(storedRun: StoredRun): Promise<ResultsPage["origin"]> {
+/** Returns what made the run, and whether JavaScript is among its source files. */
+export async function readRunOrigin(storedRun: StoredRun) {
   const { run, paths } = storedRun;
   const sessions = (await sessionsIn(paths.provenance)) as Partial<SessionStart>[];
   const { folder = "", git, user, host } = sessions.at(-1) ?? {};
@@ -55,7 +56,10 @@ export async function readRunOrigin(storedRun: StoredRun): Promise<ResultsPage["
     ["Versions", distinct(versions).join(", ")],
     ["Seed", String(run.seed ?? 0)],
   ];
-  return details.flatMap(([name, text]) => (text ? [[name, text] as const] : []));
+  return {
+    origin: details.flatMap(([name, text]) => (text ? [[name, text] as const] : [])),
+    hasJavaScript: shownFiles.some((path) => /\.[cm]?[jt]sx?$/.test(path)),
+  };
 }
 
 const distinct = (texts: readonly string[]): string[] => [...new Set(texts)];

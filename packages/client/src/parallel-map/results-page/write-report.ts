@@ -24,9 +24,10 @@ import { callName, formatClock, shellQuote } from "@acme/runtime/text";
 import { ReportError } from "../../report.js";
 import { describeCalls, type RunDescription, warnedLine } from "../status/describe-run.js";
 import type { RunEnd } from "../status/records.js";
-import { readOutputs, readPreviews } from "./call-details.js";
+import { readOutputs } from "./call-outputs.js";
 import { describeCauses, rowsByCause } from "./failure-groups.js";
 import { reportLimits } from "./limits.js";
+import { readPageResults } from "./page-results.js";
 import type { PageTable } from "./page-table.js";
 import { readPageCalls } from "./read-calls.js";
 import { summarizeRepetitions } from "./repetitions.js";
@@ -116,10 +117,6 @@ async function buildResultsPage(
   const rows = keptRows.toSorted((a, b) => a - b);
   const status = table.standardColumn("status");
   const counts = countByStatus(status);
-  const arrays = await readPreviews(
-    state,
-    keptRows.filter((row) => status[row] === "done"),
-  );
   const logRows = keptRows.map((at) => ({ at, hasFailed: status[at] === "failed" }));
   const cause = end?.cause ?? run.detached?.cause;
   const repetitions = search ? undefined : summarizeRepetitions(table);
@@ -127,6 +124,9 @@ async function buildResultsPage(
   const hasMoved = table.standardColumn("call").some((call, at) => call !== at);
   // In Python's data frame, `call` is the position, and `task_id` the number.
   const numberName = hasMoved && isFromPython && !columns.includes("task_id") ? "task_id" : "call";
+  const { origin, hasJavaScript } = await readRunOrigin(storedRun);
+  const pageRows = { table, calls, keptRows, numberName, hasJavaScript };
+  const { results, notes } = await readPageResults(openedTable, pageRows);
   const nameWords = holdsSeveral(folder) ? ["--name", name] : [];
   return {
     function: run.function,
@@ -140,7 +140,7 @@ async function buildResultsPage(
         [
           cause ?? [],
           run.changes,
-          openedTable.warnings,
+          openedTable.runWarnings,
           lostText(run),
           earlierCodeText(run, isFromPython),
         ].flat(),
@@ -152,7 +152,8 @@ async function buildResultsPage(
       ...sampleNotes(table, keptRows, isFromPython),
       ...table.notes,
       ...continuedNotes(run),
-      ...otherNotes(causes.length, arrays),
+      ...causeNotes(causes.length),
+      ...notes,
       ...(repetitionsFit ? [] : ["There are too many settings to average their repetitions."]),
     ],
     columns: table.columns.map((one) => ({
@@ -164,11 +165,10 @@ async function buildResultsPage(
     search,
     failedFits: tracebacks.size,
     outputs: await readOutputs(state, logRows, tracebacks),
-    previews: arrays.previews,
-    omittedArrays: arrays.omittedArrays,
+    ...results,
     failures: describeCauses(table, causes, new Set(rows), innerErrors),
     requests: await readRequestedLimits(storedRun, rows),
-    origin: await readRunOrigin(storedRun),
+    origin,
     isScript: run.fromScript,
     runWords: [folder, ...nameWords].map(shellQuote).join(" "),
   };
@@ -235,13 +235,7 @@ function continuedNotes({ continued, fromPython }: RunDescription): string[] {
   return calls.length === 0 ? [] : [`Continued from checkpoints: ${listed}.`];
 }
 
-function otherNotes(causeCount: number, arrays: { shown: number; isCut: boolean }): string[] {
-  const maxCauses = reportLimits.causes;
-  const megabytes = Math.round(reportLimits.resultBytes / 1e6);
-  return [
-    causeCount > maxCauses &&
-      `Only the ${maxCauses} most frequent of ${causeCount} causes of failure are listed.`,
-    arrays.isCut && arrays.shown > 0 && `Arrays are shown for ${arrays.shown} of the calls.`,
-    arrays.isCut && arrays.shown === 0 && `Results of over ${megabytes} MB have no preview.`,
-  ].filter((note) => note !== false);
-}
+const causeNotes = (count: number): string[] =>
+  count > reportLimits.causes
+    ? [`Only the ${reportLimits.causes} most frequent of ${count} causes of failure are listed.`]
+    : [];

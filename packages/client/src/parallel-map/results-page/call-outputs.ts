@@ -1,21 +1,17 @@
-// Reads the details that the HTML report shows for single calls: `readOutputs` for logs and stack traces, and
-// `readPreviews` for arrays. Both take the most important calls first, and stop at the report's size limits.
-import { join } from "node:path";
-import { type ArrayPreview, type CallOutput, pageJson, withCauses } from "@acme/protocol/dashboard";
+// Reads the logs and stack traces that the HTML report shows for single calls. `readOutputs` takes the most
+// important calls first, and stops at the report's size limits.
+import { type CallOutput, pageJson, withCauses } from "@acme/protocol/dashboard";
 import {
   errorFilePath,
   isLink,
   logReader,
-  numericArrays,
   type RunState,
   type StoredRun,
-  statOf,
   taskIdAt,
 } from "@acme/runs";
 import { shortenMiddle } from "@acme/runtime/text";
 import { readJson } from "../status/records.js";
 import { reportLimits } from "./limits.js";
-import { SharedAxes } from "./shared-axes.js";
 import { asOnTerminal, hasTerminalCodes } from "./terminal-output.js";
 
 const jsonBytes = (value: unknown): number => Buffer.byteLength(pageJson(value));
@@ -73,46 +69,3 @@ export async function readOutputs(
   }
   return outputs;
 }
-
-/**
- * Builds previews of the arrays in results.
- *
- * @param positions - the positions of successful calls, most important first
- * @returns the previews, the number of calls covered, and whether omitted calls may have arrays too
- */
-export async function readPreviews(state: RunState, positions: readonly number[]) {
-  const { previewCalls, previewArrays, previewsBytes, resultBytes, resultsBytes } = reportLimits;
-  const previews: ArrayPreview[] = [];
-  const usedBytes = { read: 0, written: 0 };
-  const axes = new SharedAxes();
-  const omittedArrays: Record<number, number> = {};
-  let shownCount = 0;
-  for (const call of await state.callsAt(positions.slice(0, previewCalls))) {
-    const { bytes = Number.POSITIVE_INFINITY, apart = [] } = call.result?.written ?? {};
-    const totalBytes = apart.reduce(
-      (sum, file) => sum + sizeOfFile(call.result?.folder, file),
-      bytes,
-    );
-    if (totalBytes > resultBytes) continue;
-    usedBytes.read += totalBytes;
-    // Ignore damaged files, which the table already reports.
-    const arrays = await numericArrays(state, call).catch(() => []);
-    const callPreviews = axes.preview(call.id, arrays.slice(0, previewArrays));
-    usedBytes.written += jsonBytes(callPreviews);
-    if (usedBytes.written > previewsBytes) break;
-    previews.push(...callPreviews);
-    omittedArrays[call.id] = arrays.length - callPreviews.length;
-    shownCount += 1;
-    if (usedBytes.read > resultsBytes) break;
-  }
-  return {
-    previews: axes.finish(previews),
-    omittedArrays,
-    shown: shownCount,
-    isCut: shownCount < positions.length && (previews.length > 0 || shownCount === 0),
-  };
-}
-
-/** Returns a file's size, or 0 if it is stored inside a pack. */
-const sizeOfFile = (folder: string | undefined, file: string): number =>
-  statOf(join(folder ?? "", file))?.size ?? 0;
