@@ -259,6 +259,18 @@ class MissingIntegers(InFolder):
                 next(pathlib.Path(dtype).glob("*_payload/*_0.h5")).unlink()
                 np.testing.assert_array_equal(pmap.results[0], values[0], strict=True)
 
+    def test_in_a_linked_container(self):
+        values = {0: np.array([0, 255], "u1")}
+        options = {"result_shape": (None, 2), "result_dtype": "uint8", "container": "linked"}
+        pmap = ParallelMap(values.__getitem__, range(2), **options)
+        with contextlib.redirect_stderr(io.StringIO()):
+            pmap.compute(progress=False, on_error="continue")
+        with h5py.File(pmap.results_container) as file:
+            data = file["result_0"]
+            self.assertTrue(data.is_virtual)
+            found = np.ma.masked_equal(data[:], data.attrs["_FillValue"])
+        self.assertEqual(found.tolist(), [[0, 255], [None, None]])
+
     def test_in_fields_and_frames(self):
         counts = pd.DataFrame({"n": pd.array([0, None, 255], "UInt8")})
         pixels = np.array([0, 255], "u1")

@@ -144,9 +144,11 @@ class LongTable(unittest.TestCase):
         self.assertEqual(best.splitlines()[1:], ["1,1,r,0,1,2,3,4,5,6"])
 
     def test_objects_are_named_in_the_shell(self):
-        self.compute([pd.DataFrame({"a": [1], "model": [{1j}]})])
+        self.compute([pd.Series([{1j}], name="model")])
         self.assertEqual(self.pmap.table("result_0")["model"][0], {1j})
-        self.assertIn("objects in the column model", self.shell("--frame", "result_0").stderr)
+        printed = self.shell("--frame", "result_0")
+        self.assertIn("objects in the column model", printed.stderr)
+        self.assertEqual(printed.stdout, "call,x,model\n0,0,\n")
 
     @unittest.skipUnless(importlib.util.find_spec("polars"), "needs Polars")
     def test_polars(self):

@@ -24,7 +24,7 @@ export function missingInteger(dtype: string): bigint | undefined {
 }
 
 export const fillAttribute = (fill: number | bigint, dtype: string): Attributes => ({
-  _FillValue: asArray([fill], { dtype }),
+  _FillValue: asArray(fill, { dtype }),
 });
 
 /**

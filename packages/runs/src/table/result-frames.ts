@@ -26,7 +26,8 @@ export interface FrameVector {
 /** Whether the name of a Python class is that of a data frame or series. */
 export const isFrameType = (name: string): boolean => /(?:DataFrame|(?:^|\.)Series)$/.test(name);
 
-export function storedFrame({ type, index, columns }: Frame): ResultFrame {
+/** @param rowCount - used if all columns hold objects, and so have no length */
+export function storedFrame({ type, index, columns }: Frame, rowCount = 0): ResultFrame {
   const toVector = (column: FrameColumn): FrameVector => ({
     // Polars has an empty name where pandas has none.
     name: column.name || null,
@@ -34,7 +35,7 @@ export function storedFrame({ type, index, columns }: Frame): ResultFrame {
   });
   return {
     isSeries: type.endsWith("Series"),
-    rowCount: [...index, ...columns].find(({ data }) => data !== undefined)?.length ?? 0,
+    rowCount: [...index, ...columns].find(({ data }) => data !== undefined)?.length ?? rowCount,
     index: index.map(toVector),
     columns: columns.map(toVector),
   };

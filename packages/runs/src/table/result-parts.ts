@@ -103,7 +103,8 @@ function partsInFile(file: ObjectFile, fileAccess: string): UnnamedPart[] {
     parts.set(fieldKey(path), { path, access, ...parts.get(fieldKey(path)), ...details });
   };
   for (const [path, access, type, shape] of stored.parts) add(path, { access, type, shape });
-  for (const { path, frame } of stored.frames) add(path, { frame: storedFrame(frame) });
+  for (const { path, frame } of stored.frames)
+    add(path, { frame: storedFrame(frame, parts.get(fieldKey(path))?.shape?.[0]) });
   // The labelled values of a series are fields too.
   const isInSeries = (path: readonly string[]) =>
     stored.frames.some((one) => one.isWhole || fieldKey(one.path) === fieldKey(path.slice(0, -1)));
