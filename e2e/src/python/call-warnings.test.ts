@@ -105,7 +105,9 @@ it("shows the same warnings and causes in the map, the log, the summary and the 
   expect(log).toContain("RuntimeWarning: no convergence");
   expect(log).toMatch(chain);
   await acme(project, "results", "out", "--report");
-  expect(project.read("out/report.html")).toMatch(line);
+  expect(project.read("out/report.html")).toContain(
+    "2 of 6 calls warned: RuntimeWarning (calls 1, 4)",
+  );
   expect(project.read("out/report.html")).toMatch(chain);
   expect(project.read("out/.acme/errors/f_4.json")).toMatch(chain);
   expect(project.read("out/failures.json")).toMatch(chain);
