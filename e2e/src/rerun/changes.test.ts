@@ -179,7 +179,7 @@ test("checks --needs before any call starts, and --makes after each call", async
 });
 
 const load = `
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 const load = createRequire(import.meta.url);
 const { factor } = load(["./settings", "json"].join("."));
@@ -387,6 +387,15 @@ echo $(($(cat atlas/mean) + $(cat $1.dat)))`;
   expect(await project.fails(...map)).toMatch(/2 calls read atlas\/mean.*a\.dat changed.*--ignore/);
   expect(await project.succeeds(...map, "--ignore", "atlas")).toContain("computed 1 call");
   expect(await resultsOf(project)).toEqual([17, 12, 13]);
+});
+
+test("the folder that the user has come from is no dependency", async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const project = new Project({ "fit.sh": "bash -c 'echo 1'", "../downloads/a": "" });
+  vi.stubEnv("OLDPWD", project.path("../downloads"));
+  await project.succeeds(...mapOf("a"));
+  rmSync(project.path("../downloads"), { recursive: true });
+  expect(await project.plan(...mapOf("a"))).toMatchObject({ kept: 1 });
 });
 
 test("a variable counts that a script with a computed name reads", async () => {

@@ -132,6 +132,8 @@ export class AttemptLines {
     if (named.size === 0) return;
     const known = new Set([
       ...used.filter(isRead).map(([, path]) => path),
+      // The call has waited for a lock file to go.
+      ...used.flatMap(([, path, state]) => (state === "absent" && !hasGaps ? path : [])),
       ...outputs.map(([path]) => path),
     ]);
     for (const [path, stamp] of named) {

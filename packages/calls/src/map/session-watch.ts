@@ -141,7 +141,11 @@ export class SessionWatch {
       userFiles: this.userFilesFor(records),
       folders: this.#folders,
       startMs: records.startMs,
-      isExcluded: (path) => isModule(path) || results.some((one) => path.startsWith(one)),
+      // bash tests whether the submitting shell's previous folder still exists.
+      isExcluded: (path) =>
+        path === records.env.OLDPWD ||
+        isModule(path) ||
+        results.some((one) => path.startsWith(one)),
     });
     if (records.unavailable !== undefined) activity.gaps.push(records.unavailable);
     if (this.rules.command === undefined && activity.executed.size === 0) return activity;
