@@ -15,6 +15,7 @@ import datetime
 import enum
 import errno
 import itertools
+import json
 import keyword
 import numbers
 import os
@@ -121,7 +122,7 @@ def _members_of(value: Any) -> list[tuple[str, Any]]:
     return [(str(name), part) for name, part in itertools.islice(entries.items(), FIELDS_MAX)]
 
 
-def _member_types(value: tuple[Any, ...]) -> dict[str, list[str]]:
+def _member_types(value: tuple[Any, ...]) -> dict[str, Any]:
     """Records the types in a tuple of numbers, which storing it as one array would lose."""
 
     def type_of(member: Any) -> str:
@@ -133,8 +134,14 @@ def _member_types(value: tuple[Any, ...]) -> dict[str, list[str]]:
 
     if not 0 < len(value) <= FIELDS_MAX or not all(isinstance(x, numbers.Number) for x in value):
         return {}
-    columns = list(entries_of(value, is_whole=True) or ())
-    return {"columns": columns, "members": [type_of(member) for member in value]}
+    entries = list((entries_of(value, is_whole=True) or {}).items())
+    members, others = entries[: len(value)], entries[len(value) :]
+    further = {k: json.dumps(float(one)) for k, one in others if isinstance(one, numbers.Real)}
+    return {
+        "columns": [name for name, _ in members],
+        "members": [type_of(member) for member in value],
+        **({"further": further} if further else {}),
+    }
 
 
 def _pieces(parts: list[Any]) -> list[pickle.PickleBuffer]:
@@ -252,7 +259,8 @@ def is_frame(value: Any) -> bool:
 
 def _step(parent: Any, key: Any, name: str) -> str:
     """Returns the code that gets an entry from its parent, or nothing if its key has no literal."""
-    if not isinstance(parent, (Mapping, list, tuple)) or dataclasses.is_dataclass(parent):
+    is_member = isinstance(parent, (list, tuple)) and key < len(parent)
+    if not (is_member or isinstance(parent, Mapping)) or dataclasses.is_dataclass(parent):
         return f".{name}" if name.isidentifier() and not keyword.iskeyword(name) else ""
     parts = [_single(one) for one in (key if type(key) is tuple else [key])]
     if not all(type(one) in _SCALARS and repr(one) not in ("nan", "inf", "-inf") for one in parts):
@@ -409,7 +417,11 @@ def entries_of(value: Any, is_whole: bool) -> dict[str, Any] | None:
         names = _names_of(value)
         if names is None and is_whole and len(value) <= FIELDS_MAX:
             names = [f"result_{at}" for at in range(len(value))]
-        return None if names is None else dict(zip(names, value))
+        if names is None:
+            return None
+        # SciPy's results have further fields beside the members, such as `df`.
+        further = getattr(value, "_extra_fields", ())
+        return {**dict(zip(names, value)), **{name: getattr(value, name) for name in further}}
     if isinstance(value, Mapping) and len(value) <= FIELDS_MAX:
         return dict(value) if all(isinstance(key, str) for key in value) else None
     return _series_entries(value)

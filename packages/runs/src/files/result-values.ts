@@ -64,6 +64,8 @@ export interface PythonTypes {
   readonly columns?: readonly string[] | undefined;
   /** For each column: `bool`, `int`, `float`, `complex`, or the digits of an integer that a float cannot hold. */
   readonly members?: readonly string[] | undefined;
+  /** The numbers that such a tuple has beside its members, as SciPy's results do. As texts, since JSON lacks NaN. */
+  readonly further?: Readonly<Record<string, string>> | undefined;
 }
 
 const pythonTypes = Symbol.for("acme.pythonTypes");

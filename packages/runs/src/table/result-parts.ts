@@ -46,10 +46,17 @@ export async function outputParts(state: RunState, call: CallState): Promise<Res
   if (members !== undefined) {
     const array = arrays.get("result_0") as NDArray;
     const width = array.data.length / members.length;
-    return members.map((name, k) => {
+    const parts = members.map((name, k) => {
       const member = { ...array, shape: [], data: array.data.slice(k * width, (k + 1) * width) };
       return { path: [name], name, access: `[${k}]`, value: onlyElement(member) ?? member };
     });
+    const further = Object.entries(written.types?.further ?? {}).map(([name, text]) => ({
+      path: [name],
+      name,
+      access: `.${name}`,
+      value: Number(text),
+    }));
+    return [...parts, ...further];
   }
   return outputs.map((output, k) => {
     const array = arrays.get(output) as NDArray;

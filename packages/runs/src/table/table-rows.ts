@@ -405,6 +405,8 @@ function arrayField(
   [name, output, element]: OutputColumn,
   arrays: ReadonlyMap<string, NDArray>,
 ): TableField {
+  if (types?.further && Object.hasOwn(types.further, name))
+    return { path: [name], value: Number(types.further[name]), isFloat: true };
   const outputArray = arrays.get(output) as NDArray;
   if (element === undefined) {
     const isFloat = types !== undefined && outputArray.dtype.startsWith("float");
@@ -421,8 +423,13 @@ type OutputColumn = [column: string, output: string, element?: number];
 
 /** Returns one column per dataset. A named tuple's datasets also get columns under their member names. */
 function outputColumns(result: WrittenResult, shapes = arrayShapes(result)): OutputColumn[] {
-  const columns = result.types?.columns;
-  if (columns !== undefined) return columns.map((name, element) => [name, "result_0", element]);
+  const { columns, further = {} } = result.types ?? {};
+  if (columns !== undefined)
+    return [...columns, ...Object.keys(further)].map((name, element) => [
+      name,
+      "result_0",
+      element,
+    ]);
   const outputs = [...shapes.keys()];
   if (result.names === undefined) return outputs.map((output) => [output, output]);
   const namedColumns = outputs.flatMap((output, k): [string, string][] => {
