@@ -163,6 +163,32 @@ async function checkTicks(page: Page): Promise<void> {
   await expect.poll(() => textOf(page, ".plots figure")).toContain("mean size");
 }
 
+it("means are drawn for an input named like a colour, and beside a diverged seed", async (context) => {
+  await using browser = await TestBrowser.start(context);
+  const cwd = temporaryFolder();
+  const fit = `export const fit = ({ size, weight, seed }) => ({
+  loss: size === 4 && weight === "red" && seed === 0 ? 1e30 : size + seed / 10,
+  time: 1700000000 + size + seed,
+});`;
+  writeFileSync(`${cwd}/fit.mjs`, fit);
+  const acme = new AcmeCommand(cwd, {});
+  const inputs = "-i size=1:5 -i weight=None,red -i seed=0:3 --grid -o out --local -w 1";
+  await acme.run("map", "fit.mjs#fit", ...inputs.split(" "));
+  const page = await browser.open(
+    pathToFileURL((await acme.run("results", "out", "--report")).stdout).href,
+  );
+  const chart = page.locator('svg[aria-label="mean loss of each setting"]');
+  await chart.waitFor();
+  const lines = await chart.locator('[aria-label="line"] path').all();
+  const strokes = await Promise.all(lines.map((line) => line.getAttribute("stroke")));
+  expect(strokes).toEqual([expect.stringMatching(/^#/), expect.stringMatching(/^#/)]);
+  expect(await chart.locator('[aria-label="y-axis tick label"]').textContent()).not.toMatch(
+    /^[-−]/,
+  );
+  await page.getByLabel("Plot", { exact: true }).selectOption({ label: "time" });
+  await expect.poll(() => textOf(page, ".extremes")).toContain("1700000002 ± 2.5");
+});
+
 it("a report does not mislead, also in a narrow window", async (context) => {
   await using browser = await TestBrowser.start(context);
   const cwd = temporaryFolder();

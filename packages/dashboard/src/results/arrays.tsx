@@ -11,7 +11,7 @@ import { Chart } from "./chart.js";
 import { blockText, Images, isStretched } from "./images.js";
 import { numberAxis } from "./number-scales.js";
 import { ColumnSelect, filteredText } from "./plots.js";
-import { colourByColumn, maxColourLevels } from "./result-charts.js";
+import { colourByColumn, colourChannel, maxColourLevels } from "./result-charts.js";
 import type { Column, OpenCall, Run } from "./run.js";
 
 /** Curves with at most this many points get markers, so that a point between two gaps is visible. */
@@ -99,7 +99,7 @@ function Curves({ run, previews, open }: Props) {
       return values.map((y, at) => ({ row, x: xs[at], y: y ?? NaN, colour: colour?.at(row) }));
     });
     const title = ({ row }: { row: number }) => `${run.callName(row)}\n${run.inputsText(row)}`;
-    const stroke = colour ? "colour" : "var(--done)";
+    const stroke = colour ? colourChannel : "var(--done)";
     return {
       height: Math.min(300, 0.6 * width),
       marginLeft: 56,

@@ -62,7 +62,7 @@ function wordProblem(run: Run, condition: Word, conditions: readonly Condition[]
   if (isGrammar(word) || /^[-!]\p{L}/u.test(word))
     return (
       `${word} is not supported here; ` +
-      `type a list as x = 1, 2 and an exception as x != 1, or "${word}" for the text`
+      `type a list as x = 1, 2, a range as 1 <= x <= 2 and an exception as x != 1, or "${word}" for the text`
     );
   if (!isFound)
     return `no cell has the text ${word}, and logs are not searched; type a comparison such as ${comparison}`;

@@ -31,6 +31,11 @@ const study = runOf(
   },
   { name: "converged", role: "result", values: [true, false, true, null] },
   { name: "loss", role: "result", values: [1 / 3, "NaN", "Infinity", null] },
+  {
+    name: "day",
+    role: "result",
+    values: ["2024-01-02", "2024-01-31T10:00:00.000Z", "2024-02-01", null],
+  },
   { name: "seed", role: "fixed", detail: "seed", values: [991, 992, 993, 994] },
   { name: "warnings", role: "fixed", detail: "warnings", values: ["A, B", "B", null, "AB"] },
 );
@@ -69,6 +74,11 @@ test.each([
   ['"random" x > 7', [1]],
   ["9 < x < 10", []],
   ["seed = 992", [1]],
+  ["x <> 7", [1, 2, 3]],
+  ["x =< 7", [0, 3]],
+  ["day <= 2024-01", [0, 1]],
+  ["day <= 2024-01-31", [0, 1]],
+  ["day > 2024-01-31", [2]],
 ])("%s selects %j", (text, rows) => {
   expect(select(study, text)).toEqual({ rows });
 });
@@ -80,8 +90,11 @@ test.each([
   ["modle = svm", "no column modle"],
   ["abs(x) < 1", "no column abs(x)"],
   ["x <", "needs a value"],
-  ["x <> 7", "needs a value"],
-  ["x =< 7", "needs a value"],
+  ["x = [7, 8]", "a range as 1 <= x <= 2"],
+  ["x = 7-14", "a range as 1 <= x <= 2"],
+  ["(x = 7) & (depth = 3)", "parentheses are not supported"],
+  ["loss = min", "loss is never min; type a comparison"],
+  ["day < 01/02/2024", "day has dates"],
   ["x < depth", "cannot be ordered against depth"],
   ["x < 5%", "cannot be ordered"],
   ["x < 7 + 1", "unclear whether +"],
@@ -89,7 +102,7 @@ test.each([
   ["x < 7,5", "ambiguous"],
   ["x = 0,5", "ambiguous"],
   ["val loss = 1,000", "ambiguous"],
-  ["x = 7 or depth = 5", "or is not supported"],
+  ["x = 7 or depth = 5", "or joins only values"],
   ["x = 7 || x = 8", "|| is not supported"],
   ["not x = 7", "not is not supported"],
   ["x in (7, 8)", "x is a column"],

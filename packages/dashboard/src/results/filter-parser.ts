@@ -14,7 +14,7 @@ import {
   type Operator,
   type Word,
 } from "./filter-conditions.js";
-import type { Column } from "./run.js";
+import { type Column, datePattern } from "./run.js";
 
 export type ParsedFilter =
   { readonly conditions: readonly Condition[] } | { readonly problem: string };
@@ -32,6 +32,11 @@ class NotUnderstood extends Error {}
 
 const spellings: Readonly<Record<string, Operator>> = {
   "==": "=",
+  "===": "=",
+  "!==": "!=",
+  "<>": "!=",
+  "=<": "<=",
+  "=>": ">=",
   "≠": "!=",
   "≤": "<=",
   "≥": ">=",
@@ -39,12 +44,14 @@ const spellings: Readonly<Record<string, Operator>> = {
 /** The operator to use when the sides are swapped: `8 < x` becomes `x > 8`. */
 const mirrored: Readonly<Record<string, Operator>> = { "<": ">", "<=": ">=", ">": "<", ">=": "<=" };
 
-const operatorPattern = /^\s*([<>=!]=|[<>=≤≥≠])\s*/;
+const operatorPattern = /^\s*([=!]==|<>|=[<>]|[<>=!]=|[<>=≤≥≠])\s*/;
 const wordPattern = /^(?:[^\s,<>=≤≥≠!]|!(?!=))+/;
 const quotedPattern = /^(?:"(?:[^"\\]|\\.)*"|“[^”]*”|'[^']*')(?=$|[\s,])/;
 /** The report ends a long list of inputs with an ellipsis, and puts `caused by` before a cause. */
 const separatorPattern = /^(?:[\s,]|(?:and|&&?|…|caused by)(?=$|\s))+/i;
 const alternativePattern = /^\s*(?:,\s*(?:or\s+)?|\sor\s+)/i;
+
+const orProblem = "or joins only values, as in x = 1 or 2; type one of the conditions at a time";
 
 /** How many of a column's values a message lists. */
 const valuesListed = 5;
@@ -52,7 +59,7 @@ const valuesListed = 5;
 const isEquality = (operator: Operator): boolean => operator === "=" || operator === "!=";
 
 /** Ignores what people vary in a name, and keeps its length. */
-const looseSpelling = (text: string): string => text.toLowerCase().replace(/[-_.]/g, " ");
+const looseSpelling = (text: string): string => text.toLowerCase().replace(/[-_./]/g, " ");
 
 /** Parses one filter text, starting at `conditions`. Methods consume what they recognize from the start of `#rest`. */
 class FilterParser {
@@ -116,6 +123,8 @@ class FilterParser {
     if (word === undefined)
       throw new NotUnderstood(`${this.#rest} lacks the name of a column; type one before it`);
     this.#rest = this.#rest.slice(word.length);
+    if (word.startsWith("(") && operatorPattern.test(this.#rest))
+      throw new NotUnderstood("parentheses are not supported; type conditions as x = 1 and y > 2");
     if (operatorPattern.test(this.#rest))
       throw new NotUnderstood(
         `there is no column ${word}; type one of those in the table, or put the text in quotes`,
@@ -187,7 +196,11 @@ class FilterParser {
   #takeAlternative(column: Column, previous: string | undefined): boolean {
     const [match] = alternativePattern.exec(this.#rest) ?? [];
     const next = this.#rest.slice(match?.length);
-    if (match === undefined || next === "" || this.#startsComparison(next)) return false;
+    if (match === undefined || next === "") return false;
+    if (this.#startsComparison(next)) {
+      if (/or/i.test(match)) throw new NotUnderstood(orProblem);
+      return false;
+    }
     if (/^(?:and|…$)/i.test(next) && match.trim() === "," && !knownTextAt(column, next))
       return false;
     // In `lr = 0.1, adam`, the comma is followed by a word.
@@ -234,13 +247,18 @@ function checkOperand(column: Column, operator: Operator, operand: string): void
   const { name, texts } = column;
   if (isEquality(operator)) {
     if (column.isValue(operand)) return;
-    const examples = [...texts].slice(0, valuesListed).join(", ");
+    if (/^[[(]|^[\d.]+(?:-|:|\.\.)[\d.]+$/.test(operand) && column.hasNumbers)
+      throw new NotUnderstood(`type a list as ${name} = 1, 2 and a range as 1 <= ${name} <= 2`);
+    // The texts of a numeric column are only NaN and infinity.
+    const examples = column.numbers ? "" : [...texts].slice(0, valuesListed).join(", ");
     const more = texts.size > valuesListed ? ", …" : "";
     throw new NotUnderstood(
       `${name} is never ${operand}; ` +
         `${examples ? `it has ${examples}${more}` : `type a comparison such as ${exampleFor(column)}`}`,
     );
   }
+  if (column.hasDates && !datePattern.test(operand))
+    throw new NotUnderstood(`${name} has dates; type one as 2024-01-31 or 2024-01-31T14:30`);
   const number = numberIn(operand);
   const canBeOrdered =
     number === undefined ? !column.hasNumbers && texts.size > 0 : column.hasNumbers;

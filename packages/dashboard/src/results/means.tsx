@@ -7,9 +7,9 @@ import { useMemo } from "preact/hooks";
 import { count } from "../shell/formats.js";
 import { Chart } from "./chart.js";
 import { numberAxis } from "./number-scales.js";
-import { isGrid } from "./plot-choice.js";
+import { isGrid, isLogarithmic } from "./plot-choice.js";
 import { Ranking } from "./ranking.js";
-import { charPx, colourByColumn, gridChart, levelAxis } from "./result-charts.js";
+import { charPx, colourByColumn, colourChannel, gridChart, levelAxis } from "./result-charts.js";
 import { Column } from "./run.js";
 import { describeSettings, type Setting, sortSettings } from "./settings.js";
 
@@ -103,8 +103,9 @@ export function hasChart(inputs: readonly Column[]): boolean {
 /** Chooses between curves, rows and a heat map, for inputs that pass `hasChart`. */
 export function meansChart(summary: Summary, width: number): Plot.PlotOptions {
   const [x, y] = varyingInputs(summary.inputs) as [Column, Column?];
-  if (y === undefined && hasLongNames(x, width)) return rowsChart(summary, x, width);
-  if (y === undefined || y.levels.length <= maxCurves) return curvesChart(summary, x, y, width);
+  if (y === undefined && hasLongNames(x, width)) return rowsChart(forLogScale(summary), x, width);
+  if (y === undefined || y.levels.length <= maxCurves)
+    return curvesChart(forLogScale(summary), x, y, width);
   const cells = summary.settings.map((one) => ({
     ...one,
     x: String(x.values[one.at]),
@@ -123,6 +124,20 @@ const meanAxis = ({ name, settings }: Summary): Plot.ScaleOptions => ({
   ...{ label: `mean ${name}`, labelArrow: false, grid: true, inset: 12 },
   ...numberAxis(settings.flatMap(({ low, high }) => [low, high])),
 });
+
+/**
+ * The interval of one diverged setting reaches far below 0, and would rule out the log scale on which the others can
+ * be told apart. It then ends at the bottom of that scale.
+ */
+function forLogScale(summary: Summary): Summary {
+  const { settings } = summary;
+  if (!isLogarithmic(settings.map(({ value }) => value))) return summary;
+  const ends = settings.flatMap(({ low, value }) => [low, value]).filter((one) => one > 0);
+  const bottom = Math.min(...ends) / 2;
+  const cut = settings.map((one) => (one.low <= 0 ? { ...one, low: bottom } : one));
+  const isLog = isLogarithmic(cut.flatMap(({ low, high }) => [low, high]));
+  return isLog ? { ...summary, settings: cut } : summary;
+}
 
 const starStyle = { text: "note", fill: "var(--failed)", fontSize: 18 };
 
@@ -143,7 +158,7 @@ function curvesChart(
     isNumeric ? [] : x.levels.map(String),
     width - 80,
   );
-  const stroke = colour ? "colour" : "var(--done)";
+  const stroke = colour ? colourChannel : "var(--done)";
   const marks = (second?.levels ?? [undefined]).flatMap((level, k, all) => {
     const levelPoints = points.filter(({ at }) => second?.values[at] === level);
     // Shift the curves a little, so that their intervals do not hide each other.

@@ -128,7 +128,7 @@ export function pointsChart(chartInput: ChartInput): Plot.PlotOptions {
       Plot.dot(points, {
         x: "x",
         y: "y",
-        fill: colour ? "colour" : "var(--done)",
+        fill: colour ? colourChannel : "var(--done)",
         r: isCrowded ? 2 : 3.5,
         fillOpacity: isCrowded ? 0.5 : 0.9,
       }),
@@ -178,6 +178,9 @@ function meansMark(
     style,
   );
 }
+
+/** Without a named scale, Plot would take values such as `None` and `red` for CSS colours. */
+export const colourChannel = { value: "colour", scale: "color" } as const;
 
 /** Returns the scale and accessor for colouring points or curves by a column. */
 export function colourByColumn(column: Column) {

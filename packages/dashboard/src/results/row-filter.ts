@@ -83,9 +83,13 @@ function orderTest(
   // Results are compared unrounded: `p < 0.05` must keep 0.04999999, although it is shown as 0.05.
   const isEqual = column.role === "input" ? equalityTest(column, operand) : () => false;
   const sign = operator.startsWith("<") ? -1 : 1;
+  const { hasDates } = column;
   return (row) => {
     const cell = column.values[row] ?? null;
-    const key = toSortKey(cell);
+    // `<= 2024-01` includes all of January.
+    const key = toSortKey(
+      hasDates && typeof cell === "string" ? cell.slice(0, operand.length) : cell,
+    );
     if (key === null || (typeof key === "string") !== (typeof operandKey === "string"))
       return false;
     const order = isEqual(cell) ? 0 : compareKeys(key, operandKey);

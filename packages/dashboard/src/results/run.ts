@@ -16,6 +16,9 @@ export function booleanIn(cell: Cell | undefined): boolean | undefined {
   return /^(?:true|false)$/i.test(cell) ? cell.toLowerCase() === "true" : undefined;
 }
 
+/** Matches a month, a day or a time in ISO 8601. */
+export const datePattern = /^\d{4}-\d\d(?:-\d\d(?:T\d\d(?::\d\d.*)?)?)?$/;
+
 export const isMissingWord = (word: string): boolean => /^(?:null|None|)$/.test(word);
 
 /** A column of the table. Its values never change, so derived lists are computed on first use and cached. */
@@ -72,6 +75,10 @@ export class Column implements PageColumn {
     return (
       values.some((cell) => numberIn(cell) !== undefined) || values.every((cell) => cell === null)
     );
+  }
+
+  get hasDates(): boolean {
+    return this.texts.size > 0 && [...this.texts].every((text) => datePattern.test(text));
   }
 
   /** What a filter's `=` is compared with: the cell, or each category of a call's warnings. */

@@ -19,11 +19,13 @@ const reasonTexts: Readonly<Record<LeftOutReason, string>> = {
 };
 
 /** Rounds a mean to the second significant digit of its margin, since further digits are noise. */
-function roundToMargin(mean: number, margin: number | null): number {
-  if (!margin || mean === 0) return mean;
+function meanText(mean: number, margin: number | null): string {
+  if (!margin || mean === 0) return cellText(mean);
   const exponentOf = (value: number) => Math.floor(Math.log10(Math.abs(value)));
   const digits = exponentOf(mean) - exponentOf(margin) + 2;
-  return Number(mean.toPrecision(Math.min(Math.max(digits, 2), 15)));
+  const rounded = Number(mean.toPrecision(Math.min(Math.max(digits, 2), 15)));
+  // A cell has fewer digits than a narrow interval needs.
+  return Number(cellText(rounded)) === rounded ? cellText(rounded) : String(rounded);
 }
 
 /** Returns `3 calls`, or what the mean lacks, as in `1 of 3 calls failed and 1 gave NaN`. */
@@ -46,7 +48,7 @@ export function describeSettings(of: Repetitions, inputs: readonly Column[], nam
     const { mean, margin, leftOut } = one;
     const value = mean ?? Number.NaN;
     const interval = margin === null ? "" : ` ± ${tickText(Number(margin.toPrecision(2)))}`;
-    const text = mean === null ? "no value" : cellText(roundToMargin(mean, margin)) + interval;
+    const text = mean === null ? "no value" : meanText(mean, margin) + interval;
     const [label, basis] = [inputsText(inputs, at), basisText(one, of.calls[at] ?? 0)];
     return {
       at,

@@ -62,6 +62,8 @@ function meanWithMargin(samples: readonly number[]): Mean {
   const values = Float64Array.from(samples.filter(Number.isFinite)).sort();
   const count = values.length;
   if (count < 2) return { mean: values[0] ?? null, margin: null, count };
+  // Rounding would give equal values a margin.
+  if (values[0] === values.at(-1)) return { mean: values[0] as number, margin: 0, count };
   const mean = values.reduce((sum, value) => sum + value) / count;
   const variance = values.reduce((sum, value) => sum + (value - mean) ** 2, 0) / (count - 1);
   return { mean, margin: studentQuantile(count - 1) * Math.sqrt(variance / count), count };
