@@ -347,3 +347,20 @@ class Analyses(InFolder):
                 with h5py.File(pmap.results_container) as file:
                     self.assertEqual(file["seed"][:].tolist(), table["seed"].tolist())
                     self.assertEqual(file["call"][:].tolist(), [2, 0, 3, 4, 1, 5])
+
+    def test_scipy_results_have_the_fields_beside_their_members(self):
+        from scipy import stats
+
+        def line(y):
+            return stats.linregress([1, 2, 3, 4], [1, 2, y, 5])
+
+        def comparison(y):
+            return {"t": stats.ttest_ind([1, 2, 3, 4], [1, 2, y, 5], equal_var=False)}
+
+        for function, column, wanted in (
+            (line, "intercept_stderr", line(7).intercept_stderr),
+            (comparison, "t.df", comparison(7)["t"].df),
+        ):
+            pmap = ParallelMap(function, [7], output_dir=function.__name__)
+            pmap.compute(progress=False)
+            self.assertEqual(pmap.table()[column].tolist(), [wanted])
