@@ -51,7 +51,7 @@ it("filters exactly or says that it cannot, and keeps the field and the focus in
     await expect.poll(calls, { message: text }).toBe(expected);
   }
   const [saved] = await Promise.all([page.waitForEvent("download"), download.click()]);
-  expect(readFileSync(await saved.path(), "utf8").split("\n")[3]).toMatch(/^7,"\+",2,FALSE,/);
+  expect(readFileSync(await saved.path(), "utf8").split("\n")[3]).toMatch(/^7,\+,2,FALSE,/);
   await field.fill("model != random forrest");
   await page.getByText("The filter was not understood: model is never random").waitFor();
   expect([await calls(), await download.isDisabled()]).toEqual(["", true]);

@@ -51,7 +51,7 @@ it("shows every result, as tables where it can", { timeout: 120_000 }, async (co
   expect(table).toContain("\n1,1,-Inf,done,");
   expect(table).toBe(`${await run("results out --table")}\n`);
   const rows = await downloadOf(page, framePanel("rows"));
-  expect(rows).toMatch(/^call,input_x,x,value\n0,0,'=1\+1,0\n0,0,,-Inf\n1,1,/);
+  expect(rows).toMatch(/^call,input_x,x,value,position\n0,0,'=1\+1,0,0\n0,0,,-Inf,0\n1,1,/);
   expect(rows).toBe(`${await run("results out --table --frame rows")}\n`);
   expect(await textOf(page, framePanel("rows"))).toContain(
     "1 call failed or did not finish, 2 calls returned no such table",
@@ -60,10 +60,12 @@ it("shows every result, as tables where it can", { timeout: 120_000 }, async (co
     /not whole.* of 1 call\. .* --table --frame=large/,
   );
   expect(await page.locator(framePanel("large")).getByText("Download CSV").isDisabled()).toBe(true);
+  await page.getByLabel("Search calls").fill("value < 1");
+  await expect.poll(() => textOf(page, ".filter output")).toContain("chooses whole calls");
   await page.getByLabel("Search calls").fill("x = 1");
   await expect.poll(() => textOf(page, framePanel("rows"))).toContain("1–2 of 2 rows");
   expect(await downloadOf(page, framePanel("rows"))).toBe(
-    "call,input_x,x,value\n1,1,'=1+1,0.5\n1,1,,-Inf\n",
+    "call,input_x,x,value,position\n1,1,'=1+1,0.5,1\n1,1,,-Inf,1\n",
   );
 
   const view = await viewOfCall(page, 2);

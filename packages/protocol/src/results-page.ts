@@ -142,6 +142,8 @@ export interface PageFrame {
   readonly isCut: boolean;
   /** The call's number and inputs: the name of each in the run's table, and in the long table. */
   readonly callColumns: readonly (readonly [source: string, name: string])[];
+  /** The name of the download's last column, which has the call's position. */
+  readonly positionName: string;
   /** `isUnread` marks a column of objects, whose cells are missing. */
   readonly columns: readonly {
     readonly name: string;

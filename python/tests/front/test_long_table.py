@@ -76,11 +76,11 @@ class LongTable(unittest.TestCase):
         return subprocess.run(command, capture_output=True, text=True)
 
     def assert_both(self, field, wanted, warning=None):
-        """Compares the table with ``wanted``, which lacks the first column, and the CSV with it."""
+        """Compares the table with ``wanted``, which lacks our own columns, and the CSV with it."""
         with warnings.catch_warnings(record=True) as shown:
             warnings.simplefilter("always")
             table = self.pmap.table(field)
-        pd.testing.assert_frame_equal(table.iloc[:, 1:], wanted, check_column_type=False)
+        pd.testing.assert_frame_equal(table.iloc[:, 1:-1], wanted, check_column_type=False)
         printed = self.shell("--frame", field)
         self.assertEqual([str(one.message) for one in shown], [warning] if warning else [])
         self.assertEqual(printed.stderr, f"acme: WARNING: {warning}\n" if warning else "")
@@ -141,14 +141,22 @@ class LongTable(unittest.TestCase):
         self.assert_both("result_0", wanted)
         self.assertEqual(self.pmap.table("result_0")["acme_call"].tolist(), [0, 1])
         best = self.shell("--frame", "result_0", "--sort=-input_x", "--head", "1").stdout
-        self.assertEqual(best.splitlines()[1:], ["1,1,r,0,1,2,3,4,5,6"])
+        self.assertEqual(best.splitlines()[1:], ["1,1,r,0,1,2,3,4,5,6,1"])
+
+    def test_the_position_is_the_same_everywhere_after_an_update(self):
+        for inputs in ([1, 2], [3, 2, 1]):
+            self.pmap = ParallelMap(lambda x: [{"y": x}], inputs, output_dir="moved")
+            self.pmap.compute(update=True, progress=False)
+        printed = pd.read_csv(io.StringIO(self.shell("--frame", "result_0").stdout))
+        for table in (self.pmap.table("result_0"), printed):
+            self.assertEqual(table[["position", "y"]].to_numpy().tolist(), [[0, 3], [1, 2], [2, 1]])
 
     def test_objects_are_named_in_the_shell(self):
         self.compute([pd.Series([{1j}], name="model")])
         self.assertEqual(self.pmap.table("result_0")["model"][0], {1j})
         printed = self.shell("--frame", "result_0")
         self.assertIn("objects in the column model", printed.stderr)
-        self.assertEqual(printed.stdout, "call,x,model\n0,0,\n")
+        self.assertEqual(printed.stdout, "call,x,model,position\n0,0,,0\n")
 
     @unittest.skipUnless(importlib.util.find_spec("polars"), "needs Polars")
     def test_polars(self):

@@ -160,6 +160,8 @@ class Tables(unittest.TestCase):
             "colour": (Colour.RED, "Colour.RED"),
             "stamp": (pd.Timestamp("2020-01-02"), "2020-01-02T00:00:00"),
             "day": (np.datetime64("2020-01-02"), "2020-01-02"),
+            "date": (datetime.date(2020, 1, 2), "2020-01-02"),
+            "naive": (datetime.datetime(2020, 1, 2, 23, 0, 0, 5), "2020-01-02T23:00:00.000005"),
             "span": (datetime.timedelta(seconds=90), "0:01:30"),
             "nothing": (pd.NA, None),
         }

@@ -109,7 +109,7 @@ function Curves({ run, previews, open }: Props) {
         labelArrow: false,
         ...numberAxis(
           points.map(({ x }) => x as number),
-          { mayBeLog: false },
+          { mayBeLog: axisName !== undefined },
         ),
       },
       y: { label: null, grid: true, ...numberAxis(points.map(({ y }) => y)) },

@@ -46,5 +46,10 @@ export function longCsv(run: Run, frame: PageFrame, lines: readonly Line[]): str
     ...column,
     values: lines.map((line) => cellOf(line, place)),
   }));
-  return toCsv([...callColumns, ...ownColumns], Array.from(lines.keys()));
+  const positions = run.detail("position")?.values ?? [];
+  const position = {
+    name: frame.positionName,
+    values: lines.map(({ row }) => positions[row] ?? null),
+  };
+  return toCsv([...callColumns, ...ownColumns, position], Array.from(lines.keys()));
 }

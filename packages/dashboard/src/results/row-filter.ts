@@ -29,7 +29,7 @@ type CellTest = (cell: Cell) => boolean;
 
 export function filterRows(run: Run, { text, status }: Filter): Selection {
   const parsed = parseFilter(text, run.columns);
-  if ("problem" in parsed) return { rows: [], problem: parsed.problem };
+  if ("problem" in parsed) return { rows: [], problem: frameProblem(run, text) ?? parsed.problem };
   const { conditions } = parsed;
   const tests = conditions.map((condition) => rowTest(run, condition));
   const problem = doubtAbout(run, conditions, tests);
@@ -40,6 +40,19 @@ export function filterRows(run: Run, { text, status }: Filter): Selection {
     rows:
       tests.length === 0 ? run.rows : run.rows.filter((row) => tests.every((test) => test(row))),
   };
+}
+
+/** People try the columns of a long table, which is on the same page. */
+function frameProblem({ page, columns }: Run, text: string): string | undefined {
+  const names = Array.from(text.matchAll(/([^\s,<>=!≤≥≠]+)\s*[<>=!≤≥≠]/g), ([, name]) => name);
+  const column = (page.frames ?? [])
+    .flatMap((frame) => frame.columns)
+    .find(({ name }) => names.includes(name) && !columns.some((one) => one.name === name));
+  return (
+    column &&
+    `${column.name} is a column of the frames, but the filter chooses whole calls; ` +
+      "download the table to filter its rows"
+  );
 }
 
 function rowTest(run: Run, condition: Condition): RowTest {

@@ -348,7 +348,8 @@ def _note(value: Any, is_outlined: bool) -> tuple[str, Any] | None:
         return "unshown", None
     if type(cell) is float and cell.is_integer():
         return "float", cell
-    is_known = is_outlined and _single(value) is not OTHER and not hasattr(value, "tzinfo")
+    is_time = isinstance(value, (datetime.date, datetime.time))
+    is_known = is_outlined and _single(value) is not OTHER and not is_time
     return None if is_known else ("value", cell)
 
 

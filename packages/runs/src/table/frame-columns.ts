@@ -51,6 +51,7 @@ export class FrameColumns {
       own,
       inputs: inputs.map((name) => reserveName(name, usedNames, "input_")),
       call: ownName(call, usedNames),
+      position: ownName("position", usedNames),
       vectorsOf(frame: ResultFrame): [place: number, vector: FrameVector][] {
         const index =
           frame.index.length === 0 && places.has(plainIndex) ? [numbering(frame)] : frame.index;

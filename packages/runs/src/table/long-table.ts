@@ -20,6 +20,7 @@ export const isUnreadFrame = ({ frame, value, type }: ResultPart): boolean =>
 interface CallFrame {
   /** The call's number and inputs. */
   readonly cells: readonly unknown[];
+  readonly position: number;
   readonly isDone: boolean;
   readonly frame: ResultFrame | undefined;
   /** The names of all its frames. */
@@ -46,6 +47,7 @@ async function* readFrames({ state, table }: OpenTable, field: string): AsyncGen
       }
       yield {
         cells: (batch[k] as unknown[]).slice(0, 1 + table.inputColumns.length),
+        position: batch[k]?.[positionAt] as number,
         isDone: result !== undefined,
         frame: part?.frame,
         names: parts.flatMap(({ name, frame }) => (frame ? name : [])),
@@ -80,7 +82,7 @@ export async function openLongTable(openedTable: OpenTable, field: string, parts
       `no call has returned a data frame or a list of records as "${field}": ${choice}`,
     );
   }
-  const { call, inputs, own, vectorsOf } = frameColumns.layOut(
+  const { call, inputs, own, position, vectorsOf } = frameColumns.layOut(
     callColumn,
     openedTable.table.inputColumns,
   );
@@ -94,7 +96,7 @@ export async function openLongTable(openedTable: OpenTable, field: string, parts
       : []),
   ];
   async function* read(): AsyncGenerator<unknown[][]> {
-    for await (const { cells, frame } of readFrames(openedTable, field)) {
+    for await (const { cells, frame, position: at } of readFrames(openedTable, field)) {
       if (frame === undefined) continue;
       const vectors = new Map(vectorsOf(frame));
       const columns = own.map((_, place) => vectors.get(place)?.read?.(frame.rowCount));
@@ -103,11 +105,12 @@ export async function openLongTable(openedTable: OpenTable, field: string, parts
         yield Array.from({ length }, (_, k) => [
           ...cells,
           ...columns.map((column) => column?.[from + k] ?? null),
+          at,
         ]);
       }
     }
   }
-  const columns = [call, ...inputs, ...own];
+  const columns = [call, ...inputs, ...own, position];
   return { columns, inputColumns: inputs, resultColumns: own, count: counts.rows, warnings, read };
 }
 

@@ -30,7 +30,9 @@ export function resultFields({ fields, notes }: StoredFields): readonly TableFie
     const key = fieldKey(path);
     const storedField = byKey.get(key);
     const isFloat = kind === "float";
-    if (storedField !== undefined && isScalar(storedField.value))
+    // A `Date` lacks Python's offset and microseconds, and would claim UTC for a naive time.
+    if (kind === "value" && storedField?.value instanceof Date) byKey.set(key, { path, value });
+    else if (storedField !== undefined && isScalar(storedField.value))
       byKey.set(key, { ...storedField, isFloat });
     else if (kind === "unshown")
       byKey.set(key, { path, value: storedField?.value, isUnshown: true });

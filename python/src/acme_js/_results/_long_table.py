@@ -137,7 +137,7 @@ def _flattened(frame: Any, with_index: bool) -> tuple[list[Key], Any]:
 
 
 def _with_inputs(own: Any, given: Any, positions: Any) -> Any:
-    """Adds the call and its inputs, which get a prefix if the frames have their name."""
+    """Adds the call, its inputs and position, which get a prefix if the frames have their name."""
     taken = set(own.columns)
     names = {}
     for name, prefix in [*((name, "input_") for name in given.columns[1:]), ("call", "acme_")]:
@@ -147,4 +147,5 @@ def _with_inputs(own: Any, given: Any, positions: Any) -> Any:
     constants = [name for name in given if len(given) > 1 and len(set(map(repr, given[name]))) == 1]
     rows = given.iloc[positions].reset_index(drop=True)
     first = rows.drop(columns=constants).rename(columns=names)
-    return pandas.concat([first, own, rows[constants].rename(columns=names)], axis=1)
+    last = pandas.DataFrame({free_name("position", taken, "acme_"): positions})
+    return pandas.concat([first, own, rows[constants].rename(columns=names), last], axis=1)

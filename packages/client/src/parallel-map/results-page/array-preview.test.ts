@@ -39,3 +39,14 @@ test("other arrays show their first slice or channel", () => {
   expect(previewOf([5, 6, 2], (at) => at).values.slice(0, 3)).toEqual([0, 2, 4]);
   expect(previewOf([40, 120], (at) => at)).toMatchObject({ aspect: 3, notes: [] });
 });
+
+test("a curve with a large offset keeps its shape", () => {
+  const values = [-76026.7, -76026.699, -76026.697];
+  const array = {
+    name: "energy",
+    shape: [3],
+    dtype: "float64",
+    data: Float64Array.from(values),
+  } as const;
+  expect(createArrayPreview(0, array).values).toEqual(values);
+});

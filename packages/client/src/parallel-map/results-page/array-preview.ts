@@ -15,9 +15,14 @@ export function createArrayPreview(call: number, array: NumericArray): ArrayPrev
   };
 }
 
-/** Rounds to six digits, which is enough for a plot and keeps the file small. */
-const roundForPlot = (value: number): number | null =>
-  Number.isFinite(value) ? Number(value.toPrecision(6)) : null;
+/** Keeps six digits of the differences between the values, which is enough for a plot and keeps the file small. */
+function roundForPlot(values: readonly number[]): (number | null)[] {
+  const finite = values.filter(Number.isFinite);
+  const [min, max] = [Math.min(...finite), Math.max(...finite)];
+  const sharedDigits = Math.floor(Math.log10(Math.max(-min, max) / (max - min))) || 0;
+  const digits = Math.min(17, 6 + Math.max(0, sharedDigits));
+  return values.map((one) => (Number.isFinite(one) ? Number(one.toPrecision(digits)) : null));
+}
 
 /** Splits `length` into at most `maxBins` parts, and returns their boundaries, including the end. */
 function binEdges(length: number, maxBins: number): number[] {
@@ -39,7 +44,7 @@ function downsampleCurve(data: Float64Array): Pick<ArrayPreview, "indexes" | "va
     }
     return low === high ? [low] : [Math.min(low, high), Math.max(low, high)];
   });
-  return { indexes, values: indexes.map((at) => roundForPlot(data[at] as number)) };
+  return { indexes, values: roundForPlot(indexes.map((at) => data[at] as number)) };
 }
 
 /** Where the pixels of an array's first picture are in its data. */
@@ -99,7 +104,7 @@ function imagePreview(
   const notes = data.length < array.data.length ? ["its first slice"] : [];
   if (channels < 3) {
     if (channels > 1) notes.push("its first channel");
-    return { image: { ...layout, notes }, values: blockMeans(data, picture, 0).map(roundForPlot) };
+    return { image: { ...layout, notes }, values: roundForPlot(blockMeans(data, picture, 0)) };
   }
   const { low, high, isUsual } = colourRange(data, array.dtype);
   notes.push(`as ${"RGBA".slice(0, channels)}${isChannelFirst ? " with channels first" : ""}`);

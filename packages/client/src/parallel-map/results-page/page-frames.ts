@@ -138,6 +138,7 @@ export class PageFrames {
       return {
         name,
         isCut: whole === undefined,
+        positionName: layout.position,
         callColumns: [
           [callName, layout.call],
           ...inputs.map((input, k) => [input, layout.inputs[k] as string] as const),
