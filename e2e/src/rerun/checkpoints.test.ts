@@ -112,7 +112,9 @@ for (const kind of ["program", "Python", "JavaScript"] as const)
           .replace(/< 2|-lt 2/g, (one) => one.replace("2", "0")),
       });
       expect(await project.fails(...plain, "--update")).toMatch(/state.*fit\./);
-      expect(await project.fails(...map, "--update")).toMatch(/state.*earlier version of the code/);
+      expect(await project.fails(...map, "--update")).toMatch(
+        /state.*(?:fit in fit\.\w+ changed|earlier version of the code)/,
+      );
       rmSync(project.path("state"));
       await project.succeeds(...map, "--update");
       expect(await resultOf(project)).toBe(12);
