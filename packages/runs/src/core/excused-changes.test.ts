@@ -69,6 +69,7 @@ test.each([
   ["/study/empty", "", "current"],
   ["/study", "", "current"],
   ["/study", "/study/new", leads],
+  ["", "/", "current"],
 ])("a call has read old/s1/a; DIR was %j and is %j: %s", (before, now, verdict) => {
   const files = `old/s1/a, new/s1/a, empty/s2/b, pointer DIR=${before}`;
   const settings = [before, now].map((value) => (value === "" ? "" : "pointer DIR"));

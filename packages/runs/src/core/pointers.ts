@@ -69,7 +69,7 @@ export function leadsElsewhere(
 
 /** Whether another file at or below `root` has a path that ends like this one. */
 function hasNamesake(root: string, path: string, today: Today): boolean {
-  if (`${path}/`.startsWith(`${root}/`)) return false;
+  if (root === "/" || `${path}/`.startsWith(`${root}/`)) return false;
   if (nameOf(root) === nameOf(path) && today.value("path", root) === "file") return true;
   const names = today.names(root);
   return path.split("/").some((part, at, parts) => {
