@@ -92,7 +92,10 @@ test.each(firstInCi(1, Object.keys(configFeatures) as FeatureName[]))(
   3_600_000,
 );
 
-/** For each recorder, a feature that nothing else covers, and the languages in which that is so. */
+/**
+ * For each recorder, a feature that nothing else covers, and the languages in which that is so. Pointers cannot be
+ * switched off in this way: one without a record counts as newly set, which stops the update too.
+ */
 const recorders: [Recorder, FeatureName, Language[]][] = [
   ["path", "marker", ["shell", "python", "javascript"]],
   ["file", "own", ["javascript", "python", "shell"]],
@@ -110,7 +113,6 @@ const recorders: [Recorder, FeatureName, Language[]][] = [
   ["software", "installed", languages],
   ["output", "left", ["python", "javascript"]],
   ["cache", "stored", languages],
-  ["settings", "pointed", ["python", "shell"]],
   ["settings", "lookups", ["python"]],
   ["file", "reopened", ["python"]],
   ["file", "staged", languages],
