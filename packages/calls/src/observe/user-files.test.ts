@@ -8,15 +8,20 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { homedir, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { afterAll, describe, expect, it } from "vitest";
+import { afterAll, describe, expect, it, vi } from "vitest";
 import { UserFiles } from "./user-files.js";
 import type { Environment } from "./variables.js";
 
 const root = realpathSync(mkdtempSync(join(tmpdir(), "acme-user-files-")));
 const project = join(root, "project");
 afterAll(() => rmSync(root, { recursive: true }));
+
+// The real one may be below a temporary or a system folder, where other rules apply.
+const home = "/lab/home/ada";
+vi.stubEnv("HOME", home);
+afterAll(() => vi.unstubAllEnvs());
 
 for (const path of [
   ...["conda/conda-meta/history", "project/venv/pyvenv.cfg", "R/fit/Meta/package.rds"],
@@ -32,7 +37,7 @@ for (const path of [
 }
 symlinkSync("node-v20.1.0", join(root, "current"));
 
-const absolute = (path: string) => resolve(root, path.replace(/^~/, homedir()));
+const absolute = (path: string) => resolve(root, path.replace(/^~/, home));
 
 /** The classifier of a run that this machine has planned, by default after all files were made. */
 const userFiles = (folder: string, env: Environment = {}, lookedMs = Infinity) =>
@@ -185,7 +190,7 @@ describe("UserFiles", () => {
     ]);
     const env = { TMPDIR: "/node/tmp", HF_HOME: "/models", HF_HUB_CACHE: "/huggingface" };
     const ours = userFiles(folder, env, 0);
-    const has = (path: string) => ours.has(resolve(folder, path.replace(/^~/, homedir())));
+    const has = (path: string) => ours.has(resolve(folder, path.replace(/^~/, home)));
     expect([...paths].filter(has)).toEqual(data);
   });
 });
