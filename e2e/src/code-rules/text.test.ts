@@ -85,7 +85,9 @@ it("no line of code is longer than 120 columns", () => {
 it("every variable that acme sets or reads is exempt from change detection", () => {
   const offences = listPaths()
     .filter((path) =>
-      /^(?:packages\/[^/]+\/(?:src|texts|native)|python\/src)\/.*\.(?:ts|py|c|h)$/.test(path),
+      /^(?:packages\/[^/]+\/(?:src|_acme|python|native)|python\/src)\/.*\.(?:ts|py|c|h)$/.test(
+        path,
+      ),
     )
     .map(readSource)
     .filter(({ path, isTest }) => !isTest && !path.includes("/exemptions/"))

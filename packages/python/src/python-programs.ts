@@ -1,4 +1,4 @@
-// Loads the Python programs in `texts/`, and embeds them in pickles and expressions, so that they can run
+// Loads the Python programs in `_acme/`, and embeds them in pickles and expressions, so that they can run
 // in any Python process without being installed. Which function to use:
 //
 // - `pythonArguments` starts one of acme's own Python processes, which imports the programs from their files.
@@ -14,7 +14,7 @@ import { getOrInsert } from "@acme/runtime/values";
 import { type PickleNode, pyCall, pyGlobal } from "./pickle/nodes.js";
 import { writePickle } from "./pickle/write-pickle.js";
 
-/** The files in `texts/` that are sent as text. They import no other file of that package. */
+/** The files in `_acme/` that are sent as text. They import no other file of that package. */
 const textPaths = {
   aside: "aside.py",
   calls: "calls.py",
@@ -61,7 +61,7 @@ export const pythonArguments = (role: PythonRole): string[] => [
 /** Locates a program relative to package.json, because this code may be bundled into another package. */
 const textFile = (path: string): URL => {
   const manifest = createRequire(import.meta.url).resolve("@acme/python/package.json");
-  return new URL(`texts/${path}`, pathToFileURL(manifest));
+  return new URL(`_acme/${path}`, pathToFileURL(manifest));
 };
 
 /** Fields of dask's request `run`, by which a worker calls a function once. */

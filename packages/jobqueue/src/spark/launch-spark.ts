@@ -1,6 +1,6 @@
 // `openSpark` connects a program to its Spark application. If the program was started through spark-submit, that
 // application is used. Otherwise a new one is launched, with its output going to a file. Either way, the
-// application's driver is texts/acme_spark.py, which takes commands on a Unix socket (`control`).
+// application's driver is python/acme_spark.py, which takes commands on a Unix socket (`control`).
 
 import { closeSync, mkdtempSync, openSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -36,7 +36,7 @@ export interface SparkApplication {
  */
 export function sparkLauncherPath(): string {
   const manifest = createRequire(import.meta.url).resolve("@acme/jobqueue/package.json");
-  return join(manifest, "../texts/acme_spark.py");
+  return join(manifest, "../python/acme_spark.py");
 }
 
 /** Whether this program was started through `spark-submit`. */

@@ -1,5 +1,5 @@
 // The batch driver for Spark, where a job is a Spark task that hosts one worker. Its commands are executed
-// by the application's Spark driver (texts/acme_spark.py), which answers in JSON lines.
+// by the application's Spark driver (python/acme_spark.py), which answers in JSON lines.
 
 import { commandText } from "@acme/runtime";
 import type { BatchDriver, BatchOutcome, Command, JobRef, JobStatus } from "../drivers/driver.js";

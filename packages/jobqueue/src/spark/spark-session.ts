@@ -1,4 +1,4 @@
-// The connection to a Spark driver (texts/acme_spark.py), which executes commands sent as JSON lines. When
+// The connection to a Spark driver (python/acme_spark.py), which executes commands sent as JSON lines. When
 // either side disconnects, the cluster ends.
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";

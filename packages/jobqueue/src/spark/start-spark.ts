@@ -90,7 +90,7 @@ export async function startSparkParts(sparkOptions: SparkOptions): Promise<Spark
   }
 }
 
-/** The argument of the Spark driver's `open` command; see texts/acme_spark.py. */
+/** The argument of the Spark driver's `open` command; see python/acme_spark.py. */
 interface OpenRequest extends ReturnType<typeof workerPaths> {
   /** The file to which Spark's output should be redirected. Null if it already is. */
   readonly log: string | null;

@@ -283,6 +283,6 @@ it("keeps the wrappers out of tracebacks", async (context) => {
     const error = (await call(body).catch((thrown) => thrown)) as Error;
     const text = `${JSON.stringify(error)}${error.stack}`;
     expect(text).toContain("f.py");
-    expect(text).not.toContain("/texts/");
+    expect(text).not.toContain("/_acme/");
   }
 });

@@ -19,7 +19,7 @@ const idleSeconds = 15 * 60;
 /** The installation folder on every node. */
 const installFolder = "/opt/acme";
 const fetchProgram = `${installFolder}/fetch-program`;
-const launcher = `${installFolder}/node_modules/@acme/jobqueue/texts/acme_spark.py`;
+const launcher = `${installFolder}/node_modules/@acme/jobqueue/python/acme_spark.py`;
 
 /** Returns the scripts, keyed by file name. */
 export function emrScripts(plan: EmrPlan): ReadonlyMap<string, string> {

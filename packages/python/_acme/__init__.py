@@ -1,7 +1,7 @@
 """The Python that acme runs on workers, and shares with the front ``acme_js``.
 
-This folder is the package ``_acme``. It is not installed on workers: ``acme-python.py`` makes it
-importable there. For the front, ``python/src/_acme`` links to it.
+The package is not installed on workers: ``acme-python.py`` makes it importable there. For the
+front, ``python/src/_acme`` links to it.
 
 - The subpackages hold one topic each. Their ``__init__`` imports nothing, so that a process loads
   only what its role needs.
