@@ -7,10 +7,12 @@ import {
   type DeclarationReflection as Declaration,
   ReflectionKind as Kind,
   type ParameterReflection,
+  type ReferenceType,
   type SignatureReflection as Signature,
   type SomeType,
   type TypeParameterReflection,
 } from "typedoc";
+import { mapOptionTypes, minorTypes } from "./api-topics.js";
 import { code, fenced, prose, table } from "./markdown.js";
 
 export interface Context {
@@ -37,6 +39,24 @@ export const isPlainError = (entry: Declaration): boolean =>
   entry.children?.find(({ name }) => name === "code")?.type?.type === "literal" &&
   examplesOf(entry.comment).length === 0;
 
+/** An export that is a row of the last table of its page: a minor type, or an alias without members. */
+export const isMinor = (entry: Declaration): boolean =>
+  minorTypes.has(entry.name) ||
+  (entry.kind === Kind.TypeAlias && (entry.children ?? fieldsOf(entry.type)).length === 0);
+
+/** The name with its definition, if that is short; the purpose; and the names of the members. */
+export function minorRow(entry: Declaration, context: Context): string[] {
+  const summary = summaryOf(entry.comment, context);
+  if (summary === "") context.undescribed.push(entry.name);
+  const definition = `${entry.type ?? ""}`;
+  const isShown = /^.{1,100}$/.test(definition) && !/ extends | in keyof /.test(definition);
+  const members = membersOf(entry, context)
+    .filter(({ name }) => !statements.has(name))
+    .map(({ name, signatures }) => code(signatures ? `${name}()` : name));
+  const has = [...members, ...parentsOf(entry, context).map((link) => `those of ${link}`)];
+  return [code(isShown ? `${entry.name} = ${definition}` : entry.name), summary, has.join(", ")];
+}
+
 /** The same for a property in all types that inherit, pick or extend it. */
 export function identityOf({ name, sources }: Declaration): string {
   return `${name} ${sources?.[0]?.fullFileName}:${sources?.[0]?.line}`;
@@ -58,12 +78,16 @@ export function entryBlocks(entry: Declaration, context: Context): string[] {
   const own = byHome.get(entry.name) ?? [];
   byHome.delete(entry.name);
   const rows = own.flatMap((one) => propertyRows(one, [entry.name], context));
+  // A class that only repeats the methods of another is used as that one's example shows.
+  const isAlike = methods.length > 0 && methods.every((one) => modelOf(one) !== undefined);
   return [
     heading,
     declarationOf(entry, context),
-    ...commentBlocks(entry.comment, context),
+    ...(isAlike ? [summaryOf(entry.comment, context)] : commentBlocks(entry.comment, context)),
     ...(entry.signatures ?? []).flatMap((one) => signatureBlocks([one], "", context)),
-    table(["Property", "Description"], rows),
+    entry.name in mapOptionTypes
+      ? "[Map options](../map-options.md) describes its properties."
+      : table(["Property", "Description"], rows),
     ...[...byHome].map(([home, properties]) => sharedProperties(home, properties, context)),
     ...own.flatMap((one) => examplesOf(commentOf(one))),
     ...briefMethods(methods, context),
@@ -86,7 +110,7 @@ function sharedProperties(home: string, properties: Declaration[], context: Cont
   if (names.length <= Math.max(missing.length, fewNames))
     return `It has ${list(names)} of ${link}.`;
   const except = missing.length === 0 ? "" : `, except ${list(missing)}`;
-  return `It has the properties in the table of ${link}${except}.`;
+  return `It has the properties of ${link}${except}.`;
 }
 
 /** Its own members, and those that it inherits from something that is not exported. */
@@ -128,20 +152,30 @@ function declarationOf(entry: Declaration, context: Context): string {
     const isUnion = entry.type.type === "union";
     return fenced("ts", `type ${name} = ${isSpelledOut || isUnion ? entry.type : "…"}`);
   }
-  const parents = (entry.extendedTypes ?? []).flatMap((type) =>
-    type.type === "reference" && context.links.has(type.name) ? linkTo(type.name, context) : [],
-  );
-  if (entry.kind !== Kind.Class && name === entry.name) {
-    return parents.length === 0 ? "" : `Extends ${parents.join(", ")}.`;
-  }
-  const kind = `${entry.kind === Kind.Class ? "Class" : "Interface"} ${code(name)}`;
+  const parents = parentsOf(entry, context);
   const literal = entry.children?.find((member) => member.name === "code")?.type;
   const hasCode = isErrorClass(entry) && literal?.type === "literal";
-  const extended = parents.length === 0 ? "" : `, extends ${parents.join(", ")}`;
-  return `${kind}${extended}${hasCode ? `, code ${code(String(literal.value))}` : ""}.`;
+  return [
+    name === entry.name ? "" : `Generic: ${code(name)}.`,
+    parents.length === 0 ? "" : `Extends ${parents.join(", ")}.`,
+    hasCode ? `Its code is ${code(String(literal.value))}.` : "",
+  ]
+    .filter((sentence) => sentence !== "")
+    .join(" ");
 }
 
-function propertyRows(member: Declaration, owners: string[], context: Context): string[][] {
+/** False for an internal type, which may have the name of an export. */
+const isExported = (type: SomeType): type is ReferenceType =>
+  type.type === "reference" && type.reflection !== undefined;
+
+/** Links to the exports that it extends. */
+const parentsOf = ({ extendedTypes = [] }: Declaration, context: Context): string[] =>
+  extendedTypes.flatMap((type) =>
+    isExported(type) && context.links.has(type.name) ? linkTo(type.name, context) : [],
+  );
+
+/** Its name with its type, and its description. The described fields of a nested object follow in further rows. */
+export function propertyRows(member: Declaration, owners: string[], context: Context): string[][] {
   const path = [...owners, member.name];
   const comment = commentOf(member);
   const text = [summaryOf(comment, context), ...notesOf(comment, context)].join(" ").trim();
@@ -238,6 +272,7 @@ function signatureBlocks(overloads: Signature[], name: string, context: Context)
   });
   // The types of this page are further down, so only those of other pages get a link.
   const types = parameters
+    .filter(({ type }) => type?.type !== "reference" || isExported(type))
     .map((one) => exportIn(one.type, one.flags.isOptional))
     .filter((type) => context.links.get(type)?.startsWith("#") === false);
   const seeAlso =

@@ -9,8 +9,10 @@ import {
   headingOf,
   identityOf,
   isErrorClass,
+  isMinor,
   isPlainError,
   linkTo,
+  minorRow,
   propertiesOf,
 } from "./api-entry.js";
 import type { Api } from "./api-model.js";
@@ -19,9 +21,12 @@ import { anchorOf, anchorsFor, type Page, pageText, table } from "./markdown.js"
 
 const source = "the TSDoc comments in packages/*/src";
 const indexPath = "docs/reference/api/README.md";
-const introduction = `Everything that \`@acme/acme\` exports. The examples are excerpts and leave out their imports:
+const introduction = `Everything that \`@acme/acme\` exports. Each page ends with the types that programs
+seldom name, whose members your editor describes. The examples are excerpts and leave out their imports:
 \`import { ParallelMap } from "@acme/acme"\`. See also [commands](../commands.md),
 [configuration](../configuration.md) and [error codes](../errors.md).`;
+
+const minorTitle = "Further types";
 
 const pathOf = ({ name }: Topic): string => `docs/reference/api/${name}.md`;
 
@@ -34,6 +39,8 @@ const topicOfEntry = (entry: Declaration): Topic | undefined =>
 
 const isValue = ({ kind }: Declaration): boolean =>
   kind === Kind.Class || kind === Kind.Function || kind === Kind.Variable;
+
+const hasSection = (entry: Declaration): boolean => !isPlainError(entry) && !isMinor(entry);
 
 /** What users look for first in a topic. */
 const leading = ["ParallelMap", "Client", "Future", "LocalCluster", "SLURMCluster", "AcmeError"];
@@ -57,12 +64,12 @@ export function contextOf(api: Api, from: string): Context {
     path === from ? "" : posix.relative(posix.dirname(from), path);
   const links = topics.flatMap((topic) => {
     const entries = entriesOf(api, topic);
-    const headed = entries.filter((entry) => !isPlainError(entry));
+    const headed = entries.filter(hasSection);
     const [, ...anchors] = anchorsFor([topic.title, ...headed.map(headingOf)]);
     return entries.map((entry) => {
       const link = isPlainError(entry)
         ? `${relative(errorCodesPath)}#${anchorOf(errorAreaOf(sourceOf(entry)))}`
-        : `${relative(pathOf(topic))}#${anchors[headed.indexOf(entry)]}`;
+        : `${relative(pathOf(topic))}#${anchors[headed.indexOf(entry)] ?? anchorOf(minorTitle)}`;
       return [entry.name, link] as const;
     });
   });
@@ -77,7 +84,7 @@ export function contextOf(api: Api, from: string): Context {
 function homesOf(api: Api, linked: Pick<Context, "links">): Map<string, string> {
   const all = topics
     .flatMap((topic) => entriesOf(api, topic))
-    .filter((entry) => entry.kind !== Kind.Function && !isErrorClass(entry))
+    .filter((entry) => entry.kind !== Kind.Function && !isErrorClass(entry) && !isMinor(entry))
     .flatMap((entry) => propertiesOf(entry, linked).map((property) => ({ entry, property })));
   const main = all.filter(({ entry }) => entry.name === "ComputeMapOptions");
   const declared = all.filter(({ property }) => !property.flags.isInherited);
@@ -99,7 +106,8 @@ const linkList = (entries: readonly Declaration[], context: Context): string =>
 
 function indexPage(api: Api): Page {
   const context = contextOf(api, indexPath);
-  const isListed = (one: Declaration) => isValue(one) && (!isErrorClass(one) || rank(one) < 0);
+  const isListed = (one: Declaration) =>
+    isValue(one) && !isMinor(one) && (!isErrorClass(one) || rank(one) < 0);
   const rows = topics.map((topic) => [
     `[${topic.title}](${topic.name}.md)`,
     linkList(entriesOf(api, topic).filter(isListed), context),
@@ -122,12 +130,14 @@ function indexPage(api: Api): Page {
 function topicPage(api: Api, topic: Topic): Page {
   const context = contextOf(api, pathOf(topic));
   const all = entriesOf(api, topic);
-  const entries = all.filter((entry) => !isPlainError(entry));
+  const minor = all.filter(isMinor).map((entry) => minorRow(entry, context));
   const text = pageText(source, [
     `# ${topic.title}`,
     "Part of the [JavaScript API](README.md).",
-    entries.length < all.length ? "[Error codes](../errors.md) has the other error classes." : "",
-    ...entries.flatMap((entry) => entryBlocks(entry, context)),
+    all.some(isPlainError) ? "[Error codes](../errors.md) has the other error classes." : "",
+    ...all.filter(hasSection).flatMap((entry) => entryBlocks(entry, context)),
+    minor.length === 0 ? "" : `## ${minorTitle}`,
+    table(["Type", "Description", "Members"], minor),
   ]);
   return { text, problems: context.undescribed.map((name) => `${name} has no description`) };
 }

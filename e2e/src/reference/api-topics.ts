@@ -61,6 +61,28 @@ export function topicOf(path: string, isError: boolean): Topic | undefined {
   return topics.find(({ name, files }) => (isError ? name === "errors" : files.test(short)));
 }
 
+/**
+ * Types that programs seldom name: helpers of the compiler, the interfaces of plugins, and records whose fields say
+ * what they hold. A page gives each a row with its purpose and the names of its members. Editors show the rest.
+ */
+export const minorTypes: ReadonlySet<string> = new Set(
+  `Adaptive CallDetails CallNeeds CleanupReport ClientHealth ClientLogEntry ClusterContact
+  ClusterHandle ClusterProvider CommandValues CompletionOrder ComputeCallsOptions ContainerFields DryRunReport Each
+  FailureRecord Grid JobQueueEvents JobReport KeyReference KeywordArguments ListedRun LogRecord MapEstimate MapFailure
+  MapJobOptions MapProgress MapReport MPIClusterEvents ParallelData ProvidedCluster ProvideOptions QueuedJobs Received
+  ResultRow RunChanges RunnerWorld SchedulerInfo Shared TeamReport TypedMap VerifyProblem VerifyReport WaitResult`.split(
+    /\s+/,
+  ),
+);
+
+/** The types whose own properties are described on the page of map options, and their prefix there. */
+export const mapOptionTypes: Readonly<Record<string, string>> = {
+  ComputeMapOptions: "",
+  DetachOptions: "",
+  ResumeOptions: "resume.",
+};
+
+export const mapOptionsPath = "docs/reference/map-options.md";
 export const errorCodesPath = "docs/reference/errors.md";
 
 /** In the order of that page; the first pattern that matches the path below `packages` counts. */

@@ -1,6 +1,7 @@
 // docs/reference/commands.md: the real --help of every command, with subcommands found in that help.
 // Runs the built programs, so the page cannot differ from what users see.
 import { join } from "node:path";
+import { longFlag, mapOptions } from "@acme/runtime/text";
 import { execa } from "execa";
 import { repositoryRoot } from "../code-rules/repository.js";
 import { anchorOf, code, fenced, type Page, pageText } from "./markdown.js";
@@ -54,15 +55,29 @@ const optionEntry = /^ {2}(?:-\w, )?(--[\w-]+)\S*(?: [[<]\S+)? {2,}\S.*\n(?: {6,
 const optionsIn = (text: string): string[] =>
   Array.from(`${text}\n`.matchAll(optionEntry), ([entry]) => entry.replace(/\s+/g, " "));
 
-/** The help without `--help` itself, and without the options that `acme map` has in the same words. */
+const mapFlags = Object.values(mapOptions).flatMap(({ flag }) => (flag ? longFlag(flag) : []));
+
+const introduction = `The \`--help\` of every command, without the flags that [Map options](map-options.md) describes.
+After an installation with npm, [put the commands on the PATH](../guide/installing.md#the-commands-on-the-path).
+
+A \`<folder>\` is a run folder or, except for \`acme resume\`, the script of \`acme sbatch\`. If it holds several
+runs, \`--name <function>\` selects one.`;
+
+/** What the introduction says once for all commands that take a run folder. */
+const folderEntries = /^ {2}(?:folder|--name <function>) {2,}\S.*\n(?: {6,}\S.*\n)*/gm;
+
+/** The help without what the introduction or the page of map options has. */
 function helpBlocks({ name, text }: Help, ofMap: readonly string[]): string[] {
   const shared: string[] = [];
-  const rest = `${text}\n`.replace(optionEntry, (entry, flag: string) => {
-    if (flag === "--help") return "";
-    if (name === "acme map" || !ofMap.includes(entry.replace(/\s+/g, " "))) return entry;
-    shared.push(code(flag));
-    return "";
-  });
+  const rest = `${text}\n`
+    .replace(folderEntries, "")
+    .replace(optionEntry, (entry, flag: string) => {
+      if (flag === "--help" || flag === "--version") return "";
+      if (!ofMap.includes(entry.replace(/\s+/g, " "))) return entry;
+      if (name === "acme map" && !mapFlags.includes(flag)) return entry;
+      shared.push(code(flag));
+      return "";
+    });
   // The subcommands of a subcommand follow it directly.
   const withoutEmptyGroups = rest
     .replace(/^Commands:\n(?: .*\n)+/m, "")
@@ -70,22 +85,26 @@ function helpBlocks({ name, text }: Help, ofMap: readonly string[]): string[] {
   return [
     `## ${name}`,
     fenced("text", withoutEmptyGroups.trimEnd()),
-    shared.length === 0
-      ? ""
-      : `It also takes these options of [\`acme map\`](#acme-map): ${shared.join(", ")}.`,
+    shared.length === 0 ? "" : sharedOptions(name, shared),
   ];
 }
+
+const sharedOptions = (name: string, flags: readonly string[]): string =>
+  name === "acme map"
+    ? "It also takes the flags of all [map options](map-options.md)."
+    : `It also takes these options of [\`acme map\`](#acme-map): ${flags.join(", ")}.`;
 
 export async function commandsPage(): Promise<Page> {
   const helps = (await Promise.all(Object.keys(programs).map(helpsOf))).flat();
   const ofMap = optionsIn(helps.find(({ name }) => name === "acme map")?.text ?? "");
-  const index = helps.map(({ name }) => `[${code(name)}](#${anchorOf(name)})`);
+  // The help of `acme` itself only lists the commands, as the index does.
+  const shown = helps.filter(({ name }) => name !== "acme");
+  const index = shown.map(({ name }) => `[${code(name)}](#${anchorOf(name)})`);
   const text = pageText("the --help of each command", [
     "# Command reference",
-    "The output of `--help` for every command. After an installation with npm, " +
-      "[put the commands on the PATH](../guide/installing.md#the-commands-on-the-path).",
+    introduction,
     index.join(", "),
-    ...helps.flatMap((help) => helpBlocks(help, ofMap)),
+    ...shown.flatMap((help) => helpBlocks(help, ofMap)),
   ]);
   const undescribed = helps.filter((help) => purposeOf(help) === "");
   return { text, problems: undescribed.map(({ name }) => `${name} has no description`) };

@@ -82,6 +82,9 @@ function jobRows(text: string, { project }: Api): string[][] {
   });
 }
 
+const isIrregular = ([keys, option = ""]: readonly string[]): boolean =>
+  keys !== option.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+
 const sourcesOfSettings = `acme reads Dask's configuration files and variables, and its own in the same format.
 An option in code or on the command line overrides them all. From lowest to highest precedence:
 
@@ -132,8 +135,9 @@ export function configurationPage(
     `These keys go below \`jobqueue.<system>\`, where the system is one of ` +
       `${systems.map(code).join(", ")}. ` +
       `They are the defaults for ${linkTo("JobOptions", context)}, which explains them. ` +
+      "A key is the option's name with dashes, such as `log-directory` for `logDirectory`, except for those below. " +
       "Of two keys in a row, the first that is set is used.",
-    table(["Key", "Option"], jobs),
+    table(["Key", "Option"], jobs.filter(isIrregular)),
     "These say where the scheduler of such a cluster listens:",
     settings(jobqueue, listed.listenSettings),
     "## Clients",

@@ -16,7 +16,8 @@ import { code, fenced, type Page, pageText, prose, table } from "./markdown.js";
 import { matches } from "./product-source.js";
 
 const introduction = `Errors that acme raises have a \`code\`. Test for the code, not for the message, which may change.
-Classes in bold are exported by \`@acme/acme\`, and extend [\`AcmeError\`](api/errors.md#acmeerror).`;
+Classes in bold are exported by \`@acme/acme\`, and extend [\`AcmeError\`](api/errors.md#acmeerror).
+Their further fields are in parentheses, and your editor describes them.`;
 
 const example = `try {
   await map.compute();
@@ -65,18 +66,26 @@ function firstParagraph(node: ts.Node): string {
   return prose(text.replace(/\{@link ([^}]+?) ?\}/g, "`$1`"));
 }
 
-/** The cells for the class and the meaning. The fields of an exported class follow its meaning. */
+/** The cells for the class and the meaning. The fields of an exported class follow its name. */
 function cellsOf(error: ErrorCode, entry: Declaration | undefined, context: Context): string[] {
   const { className, description } = error;
   if (entry === undefined) return [code(className), description];
   if (!isPlainError(entry)) return [`**${linkTo(className, context)}**`, description];
   const fields = propertiesOf(entry, context).map((field) => {
-    const text = summaryOf(commentOf(field), context);
-    if (text === "") context.undescribed.push(`${className}.${field.name}`);
-    const choices = /^"/.test(`${field.type}`) ? ` (${code(`${field.type}`)})` : "";
-    return `<br>${code(field.name)}${choices}: ${text}`;
+    if (summaryOf(commentOf(field), context) === "")
+      context.undescribed.push(`${className}.${field.name}`);
+    return code(field.name);
   });
-  return [`**${code(className)}**`, [description, ...fields].join(" ")];
+  const list = fields.length === 0 ? "" : ` (${fields.join(", ")})`;
+  return [`**${code(className)}**${list}`, description];
+}
+
+/** An area with a single class names it once, and not in each row. */
+function areaBlocks(rows: readonly string[][]): string[] {
+  const [only, ...others] = new Set(rows.map(([, errorClass]) => errorClass));
+  if (only === undefined || others.length > 0) return [table(["Code", "Class", "Meaning"], rows)];
+  const withoutClass = rows.map((row) => row.filter((_, column) => column !== 1));
+  return [`All have the class ${only}.`, table(["Code", "Meaning"], withoutClass)];
 }
 
 /** @param exported - finds the export of a class; the path tells two of one name apart */
@@ -92,7 +101,7 @@ export function errorsPage(
         ({ path, description }) => errorAreaOf(path) === area && !isInternal.test(description),
       )
       .map((one) => [code(one.code), ...cellsOf(one, exported(one.className, one.path), context)]);
-    return [`## ${area}`, table(["Code", "Class", "Meaning"], rows)];
+    return [`## ${area}`, ...areaBlocks(rows)];
   });
   const text = pageText("the error classes in packages/*/src and error-meanings.ts", [
     "# Error codes",

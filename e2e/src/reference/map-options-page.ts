@@ -1,33 +1,74 @@
 // Generates two files from the table of map options: their reference page, and Python's lists of keywords.
-import { isInMilliseconds, longFlag, type MapOption, mapOptions } from "@acme/runtime/text";
-import { code, type Page, pageText, table } from "./markdown.js";
+import { isInMilliseconds, type MapOption, mapFlagGroups, mapOptions } from "@acme/runtime/text";
+import type { DeclarationReflection } from "typedoc";
+import { identityOf, propertiesOf, propertyRows } from "./api-entry.js";
+import type { Api } from "./api-model.js";
+import { contextOf } from "./api-pages.js";
+import { mapOptionsPath, mapOptionTypes } from "./api-topics.js";
+import { code, type Page, pageText, prose, table } from "./markdown.js";
 
 const source = "packages/runtime/src/text/map-option-table.ts";
 const entries = Object.entries(mapOptions);
 
-function inJavaScript(name: string, { target }: MapOption): string {
-  if (target === "front") return "";
-  return code(target === "resume" ? `resume.${name}` : name);
+const introduction = `The options of a map on the command line, in Python and in JavaScript. The descriptions use
+JavaScript's names, and \`acme map --help\` shows how to write each flag's value. Times are in seconds, or in
+milliseconds where a name ends in \`Ms\`.
+
+A resumed run reuses the options that are marked **kept**, unless you give other values. Its seed, the layout of its
+results and its ignored files are part of the run itself.`;
+
+/** The declaration and the description of each option in JavaScript, by its name there. */
+function inJavaScript(api: Api): Map<string, string[]> {
+  const context = contextOf(api, mapOptionsPath);
+  const types = Object.entries({ ...mapOptionTypes, DeclaredFilesOptions: "" });
+  return new Map(
+    types.flatMap(([type, prefix]) =>
+      propertiesOf(api.project.getChildByName(type) as DeclarationReflection, context)
+        .filter((property) => context.homes.get(identityOf(property)) === type)
+        .map((property): [string, string[]] => {
+          const named = Object.create(property, { name: { value: `${prefix}${property.name}` } });
+          return [named.name, propertyRows(named, [type], context)[0] ?? []];
+        }),
+    ),
+  );
 }
 
-export function mapOptionsPage(): Page {
-  const rows = entries
-    .filter(([, { flag, python, kept }]) => flag || python || kept)
-    .map(([name, option]) => [
-      inJavaScript(name, option),
-      option.flag ? code(longFlag(option.flag)) : "",
-      option.python ? code(option.python) : "",
-      option.kept ? "yes" : "",
-    ]);
-  const text = pageText(source, [
+const capitalized = (text: string): string => text.replace(/^./, (first) => first.toUpperCase());
+
+function rowOf([name, option]: [string, MapOption], described: Map<string, string[]>): string[] {
+  const { flag, python, kept, target, help = "" } = option;
+  const [declared = "", comment] =
+    described.get(target === "resume" ? `resume.${name}` : name) ?? [];
+  // A comment in milliseconds is wrong for the flag and the keyword, and that of `ranks` for programs.
+  const differs = isInMilliseconds(name) || name === "ranks";
+  const usesHelp = comment === undefined || (flag !== undefined && differs);
+  const text = usesHelp ? `${prose(capitalized(help))}.` : comment;
+  return [
+    flag ? code(flag) : "",
+    python ? code(python) : "",
+    declared,
+    kept ? `${text} **Kept.**` : text,
+  ];
+}
+
+export function mapOptionsPage(api: Api): Page {
+  const described = inJavaScript(api);
+  const head = ["Flag", "Python", "JavaScript", "Description"];
+  const rows = (options: [string, MapOption][]) => options.map((one) => rowOf(one, described));
+  const others = rows(entries.filter(([name, { flag }]) => !flag && described.has(name)));
+  const inPython = others.filter(([, python]) => python !== "").map((row) => row.slice(1));
+  const notInPython = others.filter(([, python]) => python === "").map((row) => row.slice(2));
+  const text = pageText(`${source} and TSDoc comments`, [
     "# Map options",
-    "The names of each option in JavaScript, on the command line and in Python. " +
-      "[`acme map`](commands.md#acme-map) says briefly what they mean, and the " +
-      "[API](api/maps.md#computemapoptions) in full. " +
-      "Where a name ends in `Ms`, the flag and the keyword take seconds.",
-    "A resumed run reuses the options that are marked as kept, unless you give other values. Its seed, the layout " +
-      "of its results and its ignored files are part of the run itself.",
-    table(["JavaScript", "Flag", "Python", "Kept"], rows),
+    introduction,
+    ...Object.entries(mapFlagGroups).flatMap(([title, group]) => [
+      `## ${capitalized(title)}`,
+      table(head, rows(Object.entries<MapOption>(group).filter(([, { flag }]) => flag))),
+    ]),
+    "## Without a flag",
+    table(head.slice(1), inPython),
+    "## Only in JavaScript",
+    table(head.slice(2), notInPython),
   ]);
   const problems = entries
     .filter(([, { flag, help }]) => flag && !help)

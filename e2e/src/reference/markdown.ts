@@ -27,12 +27,35 @@ export const fenced = (language: string, text: string): string =>
 export const prose = (text: string): string =>
   text.replace(/(`+)[\s\S]*?\1|</g, (found) => (found === "<" ? "&lt;" : found));
 
-/** Columns are not aligned, so that one changed cell is one changed line. Empty without rows. */
+const cellWords = 35;
+
+/** Splits a long text into the first sentences that fit into a cell, and the rest. */
+function splitCell(text: string): [cell: string, rest: string] {
+  const sentences = text.split(/(?<=\.) /);
+  const fits = (count: number) =>
+    sentences.slice(0, count).join(" ").split(" ").length <= cellWords;
+  let count = sentences.length;
+  while (count > 1 && !fits(count)) count--;
+  return [sentences.slice(0, count).join(" "), sentences.slice(count).join(" ")];
+}
+
+/**
+ * Columns are not aligned, so that one changed cell is one changed line. A long cell is hard to read, so it continues
+ * in a note below the table, under the first name of its row. Empty without rows.
+ */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   if (rows.length === 0) return "";
-  const cell = (text: string) => text.replace(/\s*\n\s*/g, " ").replaceAll("|", "\\|");
-  const lines = [head, head.map(() => "---"), ...rows];
-  return lines.map((cells) => `| ${cells.map(cell).join(" | ")} |`).join("\n");
+  const notes: string[] = [];
+  const cell = (text: string, _: number, row: readonly string[]) => {
+    const [shown, rest] = splitCell(text.replace(/\s*\n\s*/g, " "));
+    const [, name = ""] = /`([\w.-]+)/.exec(row.join()) ?? [];
+    if (rest !== "") notes.push(`- ${code(name)}: ${rest}`);
+    return `${shown.replaceAll("|", "\\|")}${rest === "" ? "" : " See below."}`;
+  };
+  const lines = [head, head.map(() => "---"), ...rows].map(
+    (row) => `| ${row.map(cell).join(" | ")} |`,
+  );
+  return [...lines, ...(notes.length === 0 ? [] : ["", ...notes])].join("\n");
 }
 
 /** The anchors that GitHub gives to the headings of a page, in their order. */

@@ -5,7 +5,7 @@ import type { DeclarationReflection } from "typedoc";
 import { listPaths, readSource } from "../code-rules/repository.js";
 import type { Api } from "./api-model.js";
 import { apiPages, contextOf, sourceOf } from "./api-pages.js";
-import { errorCodesPath } from "./api-topics.js";
+import { errorCodesPath, mapOptionsPath } from "./api-topics.js";
 import { commandsPage } from "./commands-page.js";
 import { configurationPage } from "./configuration-page.js";
 import { errorsPage } from "./errors-page.js";
@@ -28,7 +28,7 @@ export async function referencePages(api: Api): Promise<ReadonlyMap<string, Page
     ["docs/reference/commands.md", commands],
     [configuration, configurationPage(sources, api, contextOf(api, configuration))],
     [errorCodesPath, errorsPage(sources, contextOf(api, errorCodesPath), exported)],
-    ["docs/reference/map-options.md", mapOptionsPage()],
+    [mapOptionsPath, mapOptionsPage(api)],
     ["docs/reference/python-api.md", pythonPage(readPythonApi())],
     ["python/src/acme_js/_keywords.py", pythonKeywords()],
   ]);

@@ -41,22 +41,30 @@ it("every export, member, command, setting and error code has a description", ()
 
 it.for([
   ["api/README", ["| [Parallel maps](maps.md) | [`ParallelMap`](maps.md#parallelmap), "]],
-  ["api/client", ["## asCompleted()", "### `Client.submit()`", "](#future)", "](../errors.md#"]],
+  [
+    "api/client",
+    ["## asCompleted()", "### `Client.submit()`", "](#future)", "| `KeyLike = ", "](../errors.md#"],
+  ],
   [
     "api/batch-systems",
     ["| `walltime?: ", "`start()` and `attach()` like [`SLURMCluster`]", "with `await using`"],
   ],
-  [
-    "api/maps",
-    ["It has the properties in the table of [`ComputeMapOptions`](#computemapoptions), except "],
-  ],
+  ["api/maps", ["It has the properties of [`ComputeMapOptions`](#computemapoptions), except "]],
   ["commands", ["## acme map", "## acme jobs clean", "## acme-worker doctor", "`--retries`, "]],
+  [
+    "map-options",
+    [
+      "| `--mem-per-call <size>` | `mem_per_call` | `memPerCall?: ",
+      "`resume.update?: ",
+      "| `onProgress?: ",
+    ],
+  ],
   ["configuration", ["| `job-cpu`, `ncpus` | `jobCpu` |", "`slurm`"]],
   [
     "errors",
     [
       "| `MAP_FAILED` | **[`MapError`](api/errors.md#maperror)** |",
-      "<br>`exitCode`: ",
+      "`folder`, `exitCode`, ",
       "| `MODULE_MISMATCH` |",
     ],
   ],
