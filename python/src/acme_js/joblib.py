@@ -28,8 +28,9 @@ from acme_js import _clusters
 from acme_js._display import SeriesDisplay
 from acme_js._errors import warn
 from acme_js._joblib._folder import BlockFolder
-from acme_js._joblib._stored import StoredCalls
-from acme_js._joblib._streamed import IdleMaps, StreamedCalls
+from acme_js._joblib._live import IdleMaps, LiveRunner
+from acme_js._joblib._parallel import ParallelCalls, Runner
+from acme_js._joblib._stored import StoredRunner
 from acme_js._options import OF_CODE, OF_SERIES, checked_for_series
 from acme_js._serve import _pool
 
@@ -128,11 +129,12 @@ class AcmeBackend(ParallelBackendBase):
         given = getattr(parallel, "_backend_kwargs", {})
         options.update({name: given[name] for name in OF_CODE if name in given})
         nested = self.get_nested_backend()
-        self._calls: StoredCalls | StreamedCalls = (
-            StoredCalls(parallel, block.folder, options, nested, block.display)
+        runner: Runner = (
+            StoredRunner(block.folder, options, nested, block.display, parallel.return_generator)
             if block.folder
-            else StreamedCalls(parallel, block.idle_maps, options, nested, block.display)
+            else LiveRunner(block.idle_maps, options, nested, block.display)
         )
+        self._calls = ParallelCalls(parallel, runner)
 
     def submit(self, func: Any, callback: Any = None) -> None:
         self._calls.add(func.items, callback)

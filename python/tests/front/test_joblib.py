@@ -82,7 +82,7 @@ class Contract(InFolder):
                 Parallel(-1)([delayed(fail)(np.arange(2))])
             self.assertEqual(raised.exception.args[0].tolist(), [0, 1])
             self.assertIn("raise OwnError(x)", str(raised.exception.__cause__))
-            with mock.patch.object(acme_js._joblib._stored, "CALLS_MAX", 10):
+            with mock.patch.object(acme_js._joblib._parallel, "CALLS_MAX", 10):
                 with block(output_dir="out"), self.assertRaisesRegex(ValueError, "at most 10"):
                     Parallel(-1)(map(delayed(abs), itertools.count()))
             endless = Parallel(-1, return_as="generator")(map(delayed(abs), itertools.count()))

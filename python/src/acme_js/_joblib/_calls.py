@@ -21,8 +21,11 @@ from acme_js._pickling._objects import PickledMap
 
 #: What ``delayed`` makes of a call: its function, its arguments and its keywords.
 Item = tuple[Any, Sequence[Any], dict[str, Any]]
-#: Takes the results of a batch, or the exception that ``Parallel`` is to raise.
-Callback = Callable[[Iterable[Any] | BaseException], None]
+#: The results of a batch, which has one call, or the exception that ``Parallel`` is to raise.
+Outcome = Iterable[Any] | BaseException
+Callback = Callable[[Outcome], None]
+#: The backend and the ``n_jobs`` for a ``Parallel`` inside a call.
+Nested = tuple[Any, int | None]
 
 #: What scikit-learn's wrapper of a function passes to workers.
 _WRAPPED = ("config", "warning_filters")
@@ -30,14 +33,13 @@ _WRAPPED = ("config", "warning_filters")
 
 def map_of(
     items: Sequence[Item],
-    nested: tuple[Any, int | None],
+    nested: Nested,
     is_stored: Callable[[str], bool] = lambda _: False,
 ) -> tuple[JoblibCall, Columns]:
     """Returns the function and the argument columns of a map that makes these calls.
 
-    ``nested`` has the backend and the ``n_jobs`` for a ``Parallel`` inside a call. Calls of several
-    functions may come in another order each time, so their map is named after a function for which
-    ``is_stored`` finds a run, if there is one.
+    Calls of several functions may come in another order each time, so their map is named after a
+    function for which ``is_stored`` finds a run, if there is one.
     """
     functions = [one.function if _is_wrapper(one) else one for one, _, _ in items]
     common = functions[0] if all(_is_same(one, functions[0]) for one in functions) else None

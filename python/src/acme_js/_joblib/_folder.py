@@ -13,6 +13,7 @@ import json
 import os
 import threading
 import uuid
+from collections.abc import Iterator
 from typing import Any
 
 from acme_js._display import Display
@@ -58,8 +59,13 @@ class BlockFolder:
         self._moves += answer["moves"]
         return answer
 
-    def note_error(self, error: AcmeError) -> None:
-        self._is_refused = error.code in _REFUSALS
+    @contextlib.contextmanager
+    def noting_refusal(self) -> Iterator[None]:
+        try:
+            yield
+        except AcmeError as error:
+            self._is_refused = error.code in _REFUSALS
+            raise
 
     def end(self) -> None:
         """Puts the runs back if the block has ended with a refusal."""

@@ -1,25 +1,26 @@
-"""Runs the calls of one joblib ``Parallel`` as a map whose results are stored.
+"""Runs the calls of a joblib ``Parallel`` as a map whose results are stored.
 
 A "block" is a ``with parallel_config(...)`` statement. Each ``Parallel`` in it is a "step", with
-its own run in the block's ``output_dir``. Start at ``StoredCalls``, which collects the calls and
-computes them as a ``_BlockMap``. ``_Stream`` delivers results if ``Parallel`` returns a generator.
+its own run in the block's ``output_dir``. Start at ``StoredRunner``, which computes a ``_BlockMap``
+and reads its ``_Results``.
+
+The map is an ordinary one, and not a growing map as for an ``Executor``. Only the whole list of
+calls tells which stored run a step continues, and whether it must stop before any call runs.
 """
 
 from __future__ import annotations
 
-import sys
+import contextlib
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from acme_js._display import Display, PartDisplay, SeriesDisplay
-from acme_js._errors import AcmeError
 from acme_js._joblib import _unfinished_fits
-from acme_js._joblib._calls import Callback, Item, map_of, refuse_writable_files
-from acme_js._joblib._errors import for_joblib
+from acme_js._joblib._calls import Nested, map_of, refuse_writable_files
 from acme_js._joblib._folder import BlockFolder
 from acme_js._joblib._inputs import YieldedCalls
-from acme_js._joblib._parallel import ParallelCalls
+from acme_js._joblib._parallel import OnEnd
 from acme_js._joblib._search import describe_search, record_search
 from acme_js._map import ParallelMap
 from acme_js._results._exceptions import remove_unread
@@ -27,88 +28,115 @@ from acme_js._run import VALUES_AT_ONCE, Run
 from acme_js._serve import _pool
 from acme_js._serve._connection import Connection
 
-#: The most calls of one ``Parallel``. All are collected before the first starts.
-CALLS_MAX = 1_000_000
 
+class StoredRunner:
+    """A ``Runner``. With ``streams``, it delivers results while the map runs."""
 
-class StoredCalls(ParallelCalls):
-    """Collects all calls before the first starts."""
+    needs_all_calls = True
 
     def __init__(
         self,
-        parallel: Any,
         folder: BlockFolder,
         options: dict[str, Any],
-        nested: tuple[Any, int | None],
+        nested: Nested,
         series: Callable[[], SeriesDisplay],
+        streams: bool,
     ) -> None:
-        # With "all", joblib would ignore an exception of the generator and return an empty list.
-        super().__init__(parallel, options, nested, series, pre_dispatch=CALLS_MAX + 1)
-        self._folder = folder
-        self._inputs = YieldedCalls(folder.path, self._is_generated)
-        #: The callbacks that have not been called yet, by the position of their call.
-        self._callbacks: dict[int, Callback] = {}
-        self._stream: _Stream | None = None
+        self._folder, self._options, self._nested, self._series = folder, options, nested, series
+        self._streams = streams
+        self.spill_folder: str | None = folder.path
         self._map: _BlockMap | None = None
+        self._ending = contextlib.ExitStack()
 
-    def add(self, items: Sequence[Item], callback: Callback) -> None:
-        if len(self._callbacks) >= CALLS_MAX:
-            raise ValueError(
-                f"the backend acme takes at most {CALLS_MAX:,} calls in one Parallel: let each "
-                "call do more work, or split them over several"
-            )
-        [item] = items
-        self._inputs.add(item)
-        self._callbacks[len(self._callbacks)] = callback
-
-    def start(self) -> None:
-        """Computes the calls. If ``Parallel`` returns a generator, they go on in a thread."""
-        # `Parallel` is aborting if the generator of its inputs has raised.
-        if not self._callbacks or self._parallel._aborting:
-            return
-        try:
-            with self._inputs.finished() as items:
-                pmap = self._map = self._map_of(items)
-                if not self._parallel.return_generator:
-                    pmap.compute()
-                else:
-                    self._suspend_timeout()
-                    self._stream = _Stream(pmap, self._callbacks, self._raised)
-                    return self._stream.start()
-        except AcmeError as error:
-            raise self._raised(error)  # noqa: B904
-        values = pmap.all_results()
-        if any(_unfinished_fits.is_unfinished(pmap, one) for one in values):
-            try:
-                _unfinished_fits.repeat(pmap)
-            except AcmeError as error:
-                raise self._raised(error)  # noqa: B904
-            values = pmap.all_results()
-        values = _unfinished_fits.unmarked(values, self._options)
-        for value, callback in zip(values, self._callbacks.values(), strict=True):
-            callback([value])
-
-    def stop(self) -> None:
-        """Cancels the calls that have not finished."""
-        if self._stream is not None:
-            self._stream.stop()
-        self._inputs.close()
-        self._restore_timeout()
-        if self._map is not None:
-            remove_unread(self._map.objects_folder)
-        self._stream, self._map, self._callbacks = None, None, {}
-
-    def _raised(self, error: AcmeError) -> BaseException:
-        self._folder.note_error(error)
-        return for_joblib(error, self._timeout)
-
-    def _map_of(self, items: list[Item]) -> _BlockMap:
+    def submit(self, inputs: YieldedCalls, positions: range) -> None:
+        self._ending.callback(inputs.close)
+        items = self._ending.enter_context(inputs.finished())
         function, columns = map_of(items, self._nested, self._folder.has_function)
-        pmap = _BlockMap(self._series(), function, columns, n_inputs=len(items))
+        pmap = _BlockMap(self._series(), function, columns, n_inputs=len(positions))
         pmap._options.update(self._options)
         pmap.search = describe_search(items)
-        pmap.take_step(self._folder)
-        return pmap
+        with self._folder.noting_refusal():
+            pmap.take_step(self._folder)
+        self._ending.callback(remove_unread, pmap.objects_folder)
+        self._map = pmap
+
+    def deliver(self, on_end: OnEnd, waits: bool) -> None:
+        """Computes the whole map, since no further call can come."""
+        assert self._map is not None
+        pmap, results = self._map, _Results(self._map)
+        undelivered = dict.fromkeys(range(pmap.n_inputs))
+
+        def on_finished(position: int) -> None:
+            # The last result waits for the end of the map, which may still fail.
+            if len(undelivered) > 1:
+                del undelivered[position]
+                on_end(position, results.later(position))
+
+        if self._streams:
+            pmap.extras["listsFinished"] = True
+            pmap.display.on_finished = on_finished
+        try:
+            with self._folder.noting_refusal():
+                pmap.compute()
+        finally:
+            pmap.display.on_finished = None
+            results.is_computed.set()
+        outcomes = map(results.later, undelivered) if self._streams else results.now()
+        for position, outcome in zip(undelivered, outcomes, strict=True):
+            on_end(position, outcome)
+
+    def cancel(self) -> None:
+        if (pmap := self._map) is not None:
+            pmap.display.must_cancel = True
+
+    def close(self) -> None:
+        self._map = None
+        self._ending.close()
+
+
+class _Results:
+    """Reads the outcomes of a step's calls from its run."""
+
+    def __init__(self, pmap: _BlockMap) -> None:
+        self._map = pmap
+        #: Set once the map has ended, so that calls can be repeated.
+        self.is_computed = threading.Event()
+        #: The positions whose results are stored, and have not been read.
+        self._unread: set[int] = set()
+        self._values: dict[int, Any] = {}
+
+    def now(self) -> list[list[Any]]:
+        """Returns the outcomes of all calls."""
+        values: list[Any] = []
+        while len(values) < self._map.n_inputs:
+            values += self._read(len(values), self._map.n_inputs)
+        return [[one] for one in _unfinished_fits.unmarked(values, self._map._options)]
+
+    def later(self, position: int) -> Iterator[Any]:
+        """Returns an outcome that is read only when joblib's generator gets to it, so that results
+        do not pile up in memory while their consumer is slow.
+        """
+        self._unread.add(position)
+        return self._outcome_at(position)
+
+    def _outcome_at(self, position: int) -> Iterator[Any]:
+        if position not in self._values:
+            end = position + 1
+            while end in self._unread and end - position < VALUES_AT_ONCE:
+                end += 1
+            values = dict(enumerate(self._read(position, end), position))
+            self._unread.difference_update(values)
+            self._values.update(values)
+        yield from _unfinished_fits.unmarked([self._values.pop(position)], self._map._options)
+
+    def _read(self, start: int, end: int) -> list[Any]:
+        """Returns at least the first of these results. Unfinished fits are repeated first."""
+        values = self._map.results_from(start, end)
+        if not any(_unfinished_fits.is_unfinished(self._map, one) for one in values):
+            return values
+        self.is_computed.wait()
+        _unfinished_fits.repeat(self._map)
+        return self._map.results_from(start, end)
 
 
 class _BlockMap(ParallelMap):
@@ -123,10 +151,9 @@ class _BlockMap(ParallelMap):
 
     def __init__(self, series: SeriesDisplay, /, *args: Any, **keywords: Any) -> None:
         super().__init__(*args, **keywords)
-        self.display: Display = PartDisplay(self._name, series)
+        self.display = _StepDisplay(self._name, series)
         #: Further options for Node.
         self.extras: dict[str, Any] = {"keepsJobs": True}
-        self.on_written: Callable[[], None] = lambda: None
         self.search: dict[str, Any] | None = None
         self._prepared: Any = None
 
@@ -149,12 +176,6 @@ class _BlockMap(ParallelMap):
     @property
     def objects_folder(self) -> str:
         return str(self._prepared.request["pickled"]["folder"])
-
-    def all_results(self) -> list[Any]:
-        values: list[Any] = []
-        while len(values) < self.n_inputs:
-            values += self.results_from(len(values), self.n_inputs)
-        return values
 
     def results_from(self, start: int, end: int) -> list[Any]:
         """Returns at least the first of these results, also while the map runs."""
@@ -181,7 +202,6 @@ class _BlockMap(ParallelMap):
         self.step = step
         if self.search is not None:
             record_search(self.search, self._options["output_dir"], version)
-        self.on_written()
 
     def _what_resumes(self, run: Any) -> str:
         return "running the same block again"
@@ -194,85 +214,23 @@ class _Cancelled(Exception):
     """Ends the request of a map whose generator was dropped."""
 
 
-class _Stream(Display):
-    """Computes a map in a thread, and calls back as its progress events list finished calls.
+class _StepDisplay(PartDisplay):
+    """Also reports the calls that progress events list as finished, and cancels the map."""
 
-    A result is read from the run only when the generator gets to it, so results do not pile up in
-    memory while their consumer is slow.
-    """
-
-    def __init__(
-        self,
-        pmap: _BlockMap,
-        callbacks: dict[int, Callback],
-        raised: Callable[[AcmeError], BaseException],
-    ) -> None:
-        super().__init__(shows_progress=False)
-        self._map, self._callbacks, self._raised = pmap, callbacks, raised
-        self._part, pmap.display = pmap.display, self
-        self._is_written = threading.Event()
-        pmap.on_written = self._is_written.set
-        pmap.extras["listsFinished"] = True
-        self._thread = threading.Thread(target=self._compute, name="acme map", daemon=True)
-        self._must_cancel = False
-        #: The positions whose results are stored, and have not been read.
-        self._unread: set[int] = set()
-        self._values: dict[int, Any] = {}
-
-    def start(self) -> None:
-        """Returns once the arguments are stored, so that the caller may change them."""
-        self._thread.start()
-        self._is_written.wait()
-
-    def stop(self) -> None:
-        self._must_cancel = True
-        # A generator may be collected in any thread, or when no other thread runs any more.
-        if self._thread is not threading.current_thread() and not sys.is_finalizing():
-            self._thread.join()
+    def __init__(self, name: str, series: SeriesDisplay) -> None:
+        super().__init__(name, series)
+        #: None unless a generator waits for the map's results.
+        self.on_finished: Callable[[int], None] | None = None
+        self.must_cancel = False
 
     def poll(self) -> None:
-        if self._must_cancel:
-            self._must_cancel = False
+        # Fits may be repeated after the map has ended, and after joblib has stopped its calls.
+        if self.must_cancel and self.on_finished is not None:
+            self.must_cancel = False
             raise _Cancelled
 
-    def log(self, text: str) -> None:
-        self._part.log(text)
-
     def update(self, progress: dict[str, Any]) -> None:
-        self.progress = progress
-        self._part.update(progress)
-        for position in progress["finished"]:
-            # The last result waits for the end of the map, which may still fail.
-            if len(self._callbacks) > 1:
-                self._deliver(position)
-
-    def _compute(self) -> None:
-        try:
-            self._map.compute()
-            for position in list(self._callbacks):
-                self._deliver(position)
-        except BaseException as error:
-            raised = self._raised(error) if isinstance(error, AcmeError) else error
-            next(iter(self._callbacks.values()))(raised)
-        finally:
-            self._is_written.set()
-
-    def _deliver(self, position: int) -> None:
-        self._unread.add(position)
-        self._callbacks.pop(position)(self._result_at(position))
-
-    def _result_at(self, position: int) -> Iterator[Any]:
-        if position not in self._values:
-            end = position + 1
-            while end in self._unread and end - position < VALUES_AT_ONCE:
-                end += 1
-            values = dict(enumerate(self._map.results_from(position, end), position))
-            self._unread.difference_update(values)
-            self._values.update(values)
-        value = self._values.pop(position)
-        if _unfinished_fits.is_unfinished(self._map, value):
-            self._thread.join()
-            _unfinished_fits.repeat(self._map)
-            self._values.clear()
-            [value] = self._map.results_from(position, position + 1)
-        yield from _unfinished_fits.unmarked([value], self._map._options)
+        super().update(progress)
+        if self.on_finished is not None:
+            for position in progress["finished"]:
+                self.on_finished(position)
