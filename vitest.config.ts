@@ -117,7 +117,7 @@ const onSlurm = [
 
 const systems = join(import.meta.dirname, "e2e/systems");
 
-/** What a system names, `pnpm test:systems` alone runs, wherever it stands. */
+/** What a system names, `pnpm test:all` alone runs, wherever it stands. */
 const ofSystems = readdirSync(systems)
   .filter((file) => file.endsWith(".json"))
   .flatMap((file): string[] => JSON.parse(readFileSync(join(systems, file), "utf8")).tests)

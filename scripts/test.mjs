@@ -1,4 +1,4 @@
-// Runs the tests: the quick ones, with `--long` or `--soak` another set of test-sets.json, or those that
+// Runs the tests: the quick ones, with `--long` the other set of test-sets.json, or those that
 // arguments name (they go to vitest as they are).
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -46,7 +46,6 @@ async function runSet(name, { projects, beside }) {
   if (error)
     console.error(`The programs that some tests need were not installed: ${error.message}`);
   const report = process.env.ACME_TEST_REPORT;
-  if (name === "soak") environment.ACME_TEST_SOAK = "1";
   const running = [run(projects.flatMap((project) => ["--project", project]))];
   const env = {
     ACME_FARM_ID: String(farmId()),

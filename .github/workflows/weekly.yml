@@ -11,10 +11,10 @@ permissions:
   contents: read
 
 jobs:
-  commands:
+  entries:
     runs-on: ubuntu-latest
     outputs:
-      list: ${{ steps.list.outputs.commands }}
+      list: ${{ steps.list.outputs.entries }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -22,19 +22,19 @@ jobs:
       - id: list
         working-directory: e2e/systems
         run: |
-          systems='$ARGS.positional | map("test:systems " + rtrimstr(".json"))'
-          list=$(jq -cn "[\"soak tests\"] + ($systems)" --args -- *.json)
-          echo "commands=$list" >> "$GITHUB_OUTPUT"
+          systems='$ARGS.positional | map("systems/" + rtrimstr(".json"))'
+          list=$(jq -cn "[\"soak/\", \"tests/\"] + ($systems)" --args -- *.json)
+          echo "entries=$list" >> "$GITHUB_OUTPUT"
 
   test:
-    name: pnpm ${{ matrix.command }}
-    needs: commands
+    name: ${{ matrix.entries }}
+    needs: entries
     runs-on: ubuntu-latest
     timeout-minutes: 180
     strategy:
       fail-fast: false
       matrix:
-        command: ${{ fromJSON(needs.commands.outputs.list) }}
+        entries: ${{ fromJSON(needs.entries.outputs.list) }}
     # The same container as in ci.yml, for the reasons given there.
     container:
       image: node:20.19-bookworm
@@ -51,4 +51,4 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: npx -y pnpm@10 ${{ matrix.command }}
+      - run: npx -y pnpm@10 test:all --again ${{ matrix.entries }}

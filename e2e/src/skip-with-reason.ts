@@ -1,6 +1,9 @@
 // The one way to leave a test out: with the reason why this machine cannot run it. On a build
 // server (CI=true) there is no such reason, and the test fails instead.
 
+/** Precedes the reason in the error of a test that would have been skipped. */
+export const skipRefusal = "a build server must be able to run this test: ";
+
 /** The part of a test's context that is needed here. */
 export interface SkippableContext {
   skip(note?: string): unknown;
@@ -16,7 +19,7 @@ export interface SkippableContext {
  */
 export function skipWithReason(context: SkippableContext, reason: string, cause?: unknown): void {
   if (process.env.CI === "true") {
-    throw new Error(`a build server must be able to run this test: ${reason}`, { cause });
+    throw new Error(skipRefusal + reason, { cause });
   }
   context.skip(reason);
 }

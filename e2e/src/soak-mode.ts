@@ -1,4 +1,4 @@
-// `pnpm soak tests` runs the same test files as CI, but one at a time and with all their repeats.
+// `pnpm test:all tests/` runs the same test files as CI, but one at a time and with all their repeats.
 // These are the ways in which a test can do more there.
 import { expect, it, type TestFunction, type TestOptions } from "vitest";
 

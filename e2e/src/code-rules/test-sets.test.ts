@@ -1,5 +1,4 @@
-// Every test runs under a documented command: `pnpm test`, `pnpm test:long`,
-// `pnpm test:systems` or `pnpm soak`.
+// Every test runs under a documented command: `pnpm test`, `pnpm test:long` or `pnpm test:all`.
 import { relative } from "node:path";
 import { execa } from "execa";
 import { expect, it } from "vitest";
@@ -15,7 +14,12 @@ it("every test file is in one project, and every project is run by a command", a
   expect(files.sort()).toEqual(tests.sort());
 
   const sets: Record<string, object> = JSON.parse(readSource("scripts/test-sets.json").text);
-  const run = ["systems", ...Object.values(sets).flatMap((set) => Object.values(set).flat())];
+  const run = [
+    "systems",
+    "soak",
+    "speed",
+    ...Object.values(sets).flatMap((set) => Object.values(set).flat()),
+  ];
   expect([...new Set(listed.map(({ projectName }) => projectName))].sort()).toEqual(
     [...new Set(run)].sort(),
   );

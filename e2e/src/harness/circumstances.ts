@@ -14,15 +14,21 @@ export function commitOf(checkout: string): string {
   return `${git("rev-parse", "--short=9", "HEAD").trim()}${changed === "" ? "" : " (modified)"}`;
 }
 
+export const machine = (): string =>
+  `${cpus()[0]?.model.trim() ?? "unknown"}, ${cpus().length} cores`;
+
+export const versionList = (versions: Readonly<Record<string, string>>): string =>
+  Object.entries({ node: process.version, ...versions })
+    .map((pair) => pair.join(" "))
+    .join(", ");
+
 /** A Markdown list, in which `fieldIn` finds each fact again. */
 export function circumstances(versions: Readonly<Record<string, string>> = {}): string {
-  const cores = cpus();
-  const named = Object.entries({ node: process.version, ...versions });
   return [
     `- date: ${new Date().toISOString().slice(0, 10)}`,
     `- commit: ${commitOf(repository)}`,
-    `- machine: ${cores[0]?.model.trim() ?? "unknown"}, ${cores.length} cores`,
-    `- versions: ${named.map((pair) => pair.join(" ")).join(", ")}`,
+    `- machine: ${machine()}`,
+    `- versions: ${versionList(versions)}`,
   ].join("\n");
 }
 

@@ -1,7 +1,7 @@
 // The newest releases of what we are compared with, in virtual environments below the user's cache
 // folder, on the Python that the system brings (others may be built without optimisation).
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 
@@ -181,23 +181,34 @@ export function newestMinorVersion(): number {
   );
 }
 
-/** Files of tests that run side by side make one environment once. */
+/** Files of tests that run side by side make one environment once. The lock names its holder. */
 function inTurn(lock: string, work: () => void): void {
   for (;;) {
     try {
-      mkdirSync(lock);
+      writeFileSync(lock, String(process.pid), { flag: "wx" });
       break;
     } catch (error) {
       if ((error as { code?: string }).code !== "EEXIST") throw error;
     }
-    const heldMs = ageMs(lock);
-    if (heldMs > makingMs && heldMs < Number.POSITIVE_INFINITY) rmdirSync(lock);
+    if (isAbandoned(lock)) rmSync(lock, { force: true, recursive: true });
     else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pollMs);
   }
   try {
     work();
   } finally {
-    rmdirSync(lock);
+    rmSync(lock, { force: true });
+  }
+}
+
+/** An interrupted run leaves its lock behind. */
+function isAbandoned(lock: string): boolean {
+  const heldMs = ageMs(lock);
+  if (heldMs > makingMs) return heldMs < Number.POSITIVE_INFINITY;
+  try {
+    process.kill(Number(readFileSync(lock, "utf8")), 0);
+    return false;
+  } catch (error) {
+    return (error as { code?: string }).code === "ESRCH";
   }
 }
 

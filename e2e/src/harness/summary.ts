@@ -22,7 +22,10 @@ export function readSections(path: string): Map<string, string> {
 
 /** Replaces a section in its place, or adds it at the end. */
 export function renewSection(path: string, title: string, paragraphs: readonly string[]): void {
-  const sections = readSections(path).set(title, paragraphs.filter(Boolean).join("\n\n"));
+  writeSections(path, readSections(path).set(title, paragraphs.filter(Boolean).join("\n\n")));
+}
+
+export function writeSections(path: string, sections: ReadonlyMap<string, string>): void {
   const parts = [...sections].map(([name, text]) => (name === "" ? text : `## ${name}\n\n${text}`));
   writeFileSync(path, `${parts.join("\n\n")}\n`);
 }

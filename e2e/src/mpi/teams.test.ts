@@ -1,5 +1,5 @@
 // A map whose calls run on teams, with each family of MPI, and starts that overlap. All else about teams
-// is tested in roots of Debian (`pnpm test:systems mpi`).
+// is tested in roots of Debian (`pnpm test:all systems/mpi`).
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-// A few notebooks whose maps must behave as loops do. `pnpm test:systems loop` has all cases.
+// A few notebooks whose maps must behave as loops do. `pnpm test:all systems/loop` has all cases.
 import { it } from "vitest";
 import { installShared } from "../harness/python-environments.js";
 import { skipWithReason } from "../skip-with-reason.js";

@@ -1,5 +1,5 @@
 // One short map of each kind: names on the way to a Python function, and records on the way back.
-// `named-inputs` and `result-columns` try many more forms, for `pnpm test:systems`.
+// `named-inputs` and `result-columns` try many more forms, for `pnpm test:all`.
 import { execFileSync, spawnSync } from "node:child_process";
 import { afterAll, expect, it, type TestContext } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";

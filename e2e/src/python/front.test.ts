@@ -1,4 +1,4 @@
-// Maps from Python, briefly. `pnpm test:systems` has reruns, a real kernel and the comparison with ACME.
+// Maps from Python, briefly. `pnpm test:all` has reruns, a real kernel and the comparison with ACME.
 // The tests themselves are Python's.
 import { execa } from "execa";
 import { expect, it } from "vitest";

@@ -11,7 +11,7 @@ import type { SeedsReport } from "./seeds.js";
 import { untakenEdges } from "./untaken.js";
 
 const main = fileURLToPath(new URL("../../dist/sim/main.js", import.meta.url));
-// `pnpm soak simulator` runs thousands.
+// `pnpm test:all soak/simulator` runs thousands.
 const seedsPerProcess = isSoak ? 25 : 6;
 const restlessSeeds = isSoak ? 15 : 4;
 

@@ -1,5 +1,5 @@
 // Jobs that end and commands that time out for external reasons. The cluster keeps the requested
-// number of jobs, and leaves none behind. `pnpm test:systems slurm` runs this on other releases of
+// number of jobs, and leaves none behind. `pnpm test:all systems/slurm` runs this on other releases of
 // SLURM too.
 import { setTimeout as sleep } from "node:timers/promises";
 import { SLURMCluster } from "@acme/jobqueue";

@@ -1,5 +1,8 @@
 // What a soak found: figures for people, and what was not as it must be. A soak passes if nothing
 // of the latter is there.
+import { repository } from "../harness/circumstances.js";
+
+export const findingsPath = (soak: string): string => `${repository}e2e/results/soak-${soak}.json`;
 
 export class Findings {
   readonly figures: Record<string, unknown> = {};
