@@ -6,7 +6,22 @@ The archive is one graph of objects in three layers, each of which may refer to 
     shared    the function, and the arguments of all calls  read anew, unless it has no state
     values    the arguments of one call                     read anew for each call
 
-Reading them also fills ``__main__``. ``docs/reference/serve.md`` describes the format.
+Reading them also fills ``__main__``. The archive is a zip file with these further entries:
+
+    a fingerprint         that value
+    linked x#3fa9… y#…    those arguments of a call that share objects with each other
+    settings of numpy     a plain pickle of that library's settings
+    sources, kernel       JSON: source lines, the names of cells and variables for failures,
+                          and the address at which the program shares objects
+
+An entry with objects is a line of JSON that lists its out-of-band buffers, followed by a pickle of
+protocol 5. A persistent id ``(0, n)`` or ``(1, n)`` is object ``n`` in the memo of ``process`` or
+``shared``. Buffers are named ``<SHA-256 prefix>.bin``. Those of 1 MiB or more are files, which are
+mapped copy-on-write for each call, and the others are entries.
+
+A call of a growing map carries its own entries. If they reach 1 MiB, it carries an empty entry
+``<SHA-256 prefix>.entries`` instead, which names a file in its folder with a pickled dict of them.
+That limit is 64 MiB on a cluster that was set up beforehand, whose workers may not see the folder.
 
 Start at ``Archive``. It reads bytes through ``Entries``, and unpickles them with ``_Layer``.
 """

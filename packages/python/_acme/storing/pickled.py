@@ -1,7 +1,14 @@
 """Stores the results of a function that ``acme_js`` has pickled, with their exact types.
 
-A "recipe" is a small pickle that rebuilds a result from its HDF5 datasets; see
-``docs/reference/serve.md``.
+A "recipe" is a small pickle that rebuilds a result from its HDF5 datasets. Each of its persistent
+ids is the JSON of ``[number of the dataset, shape, description]``, with one of these descriptions:
+
+    "bool", "int", "float", "complex", "str", "bytes"  that built-in type
+    ["array", dtype], ["scalar", dtype]                a NumPy array or scalar
+    ["list", runs], ["tuple", runs]                    the first axis; a run is [description, count]
+    "pickle"                                           the dataset has the bytes of a pickle
+
+``bytes`` are stored as text if they are ASCII, and else as ``uint8``.
 
 Start at ``Results.stored``. "ACME" in capitals is the original Python package, whose rules decide
 which parts of a result become datasets.

@@ -1,5 +1,14 @@
 // Encodes and decodes the records of a pack, a file to which one writer appends results or logs. A record
-// consists of a header, JSON notes and data. The layout is documented in docs/reference/run-folder.md.
+// consists of a header (`ACMP`, then the fields of `fieldOffsets`), JSON notes and data.
+//
+// - Nothing in a pack is overwritten, and nobody appends to it after its writer has died or a write has failed.
+// - The data of a result are the file that the call would have had. Of a call's several results, the one with the
+//   revision and checksum of its last `done` line in the journal counts, unless an intact one has a later revision.
+// - The data of a log record are one piece of output, and it has no notes. `tidy` and updates join the pieces of a
+//   call into a record with the notes `{"whole":true}`, which replaces all earlier ones.
+// - `tidy` and updates move records to a new pack, which gets its name when it is complete. Only then do they delete
+//   the old packs.
+// - A record that a crash has cut short is ignored. After a damaged header, reading goes on at the next valid one.
 import { crc32 } from "node:zlib";
 import type { WrittenResult } from "../files/result-files.js";
 
