@@ -156,7 +156,6 @@ function declarationOf(entry: Declaration, context: Context): string {
   const literal = entry.children?.find((member) => member.name === "code")?.type;
   const hasCode = isErrorClass(entry) && literal?.type === "literal";
   return [
-    name === entry.name ? "" : `Generic: ${code(name)}.`,
     parents.length === 0 ? "" : `Extends ${parents.join(", ")}.`,
     hasCode ? `Its code is ${code(String(literal.value))}.` : "",
   ]
@@ -259,8 +258,18 @@ function callable(fn: Declaration, name: string, context: Context, title = name)
   );
   // The comment of its class describes a constructor.
   if (!described && fn.kind !== Kind.Constructor) context.undescribed.push(title);
-  const blocks = groups.flatMap((group) => signatureBlocks(group, name, context));
+  const blocks = joinPlain(groups).flatMap((group) => signatureBlocks(group, name, context));
   return [...commentBlocks(fn.comment, context), ...blocks];
+}
+
+/**
+ * Joins the overloads that have neither an example nor a tag with the first, whose comment covers the function. Their
+ * own sentence says little that their signature does not show.
+ */
+function joinPlain([first, ...others]: readonly Signature[][]): Signature[][] {
+  if (first === undefined) return [];
+  const isPlain = ([one]: Signature[]) => (one?.comment?.blockTags ?? []).length === 0;
+  return [[...first, ...others.filter(isPlain).flat()], ...others.filter((one) => !isPlain(one))];
 }
 
 function signatureBlocks(overloads: Signature[], name: string, context: Context): string[] {

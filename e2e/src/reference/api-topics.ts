@@ -66,13 +66,13 @@ export function topicOf(path: string, isError: boolean): Topic | undefined {
  * what they hold. A page gives each a row with its purpose and the names of its members. Editors show the rest.
  */
 export const minorTypes: ReadonlySet<string> = new Set(
-  `Adaptive CallDetails CallNeeds CleanupReport ClientHealth ClientLogEntry ClusterContact
-  ClusterHandle ClusterProvider CommandValues CompletionOrder ComputeCallsOptions ContainerFields DryRunReport Each
-  FailureRecord Grid JobQueueEvents JobReport KeyReference KeywordArguments ListedRun LogRecord MapEstimate MapFailure
-  MapJobOptions MapProgress MapReport MPIClusterEvents ParallelData ProvidedCluster ProvideOptions QueuedJobs Received
-  ResultRow RunChanges RunnerWorld SchedulerInfo Shared TeamReport TypedMap VerifyProblem VerifyReport WaitResult`.split(
-    /\s+/,
-  ),
+  `Adaptive CallDetails CallDone CallFailed CallNeeds CancelOptions CleanupReport ClientHealth ClientLogEntry
+  ClusterContact ClusterHandle ClusterProvider CommandValues CompletionOrder ComputeCallsOptions ContainerFields
+  Delayed DetachedRun DryRunReport Each FailureRecord GatherOptions Grid JobQueueEvents JobReport KeyReference
+  KeywordArguments ListedRun LogRecord MapEstimate MapFailure MapJobOptions MapProgress MapReport MPIClusterEvents
+  ParallelData ProvidedCluster ProvideOptions QueuedJobs Received ResultRow RetireOptions RunChanges RunnerWorld
+  RunTarget RunWait ScaleTarget SchedulerInfo Security Shared TeamReport TypedMap VerifyProblem VerifyReport
+  WaitForWorkersOptions WaitResult`.split(/\s+/),
 );
 
 /** The types whose own properties are described on the page of map options, and their prefix there. */

@@ -97,8 +97,9 @@ const sharedOptions = (name: string, flags: readonly string[]): string =>
 export async function commandsPage(): Promise<Page> {
   const helps = (await Promise.all(Object.keys(programs).map(helpsOf))).flat();
   const ofMap = optionsIn(helps.find(({ name }) => name === "acme map")?.text ?? "");
-  // The help of `acme` itself only lists the commands, as the index does.
-  const shown = helps.filter(({ name }) => name !== "acme");
+  // The help of a command that only groups others lists them, as the index does.
+  const groups = ["acme", "acme spark", "acme emr"];
+  const shown = helps.filter(({ name }) => !groups.includes(name));
   const index = shown.map(({ name }) => `[${code(name)}](#${anchorOf(name)})`);
   const text = pageText("the --help of each command", [
     "# Command reference",

@@ -18,6 +18,14 @@ const topicsOfMain = [
   ["JavaScript functions as Dask tasks", "dask", ["acme_js"]],
 ] as const;
 
+const guideOfModule: Readonly<Record<string, string>> = {
+  "acme_js.joblib": "from-joblib",
+  acme_dask: "dask",
+  acme_abcpy: "backends",
+};
+
+const seeGuide = (name: string): string => `See also [the guide](../guide/${name}.md).`;
+
 interface Topic {
   readonly title: string;
   readonly doc: string;
@@ -25,12 +33,16 @@ interface Topic {
 }
 
 function topicsOf({ name, doc, entries }: PythonModule): Topic[] {
-  if (name !== "acme_js") return [{ title: name, doc, entries }];
+  const page = guideOfModule[name];
+  // The rest of a module's docstring is an introduction, which its guide has too.
+  const purpose = `${doc.split("\n\n")[0]} ${seeGuide(page ?? "")}`;
+  if (name !== "acme_js")
+    return [{ title: name, doc: page === undefined ? doc : purpose, entries }];
   const definedIn = (module: string) =>
     entries.filter((entry) => entry.module === module).sort((a, b) => a.line - b.line);
   return topicsOfMain.map(([title, guide, modules]) => ({
     title,
-    doc: `See also [the guide](../guide/${guide}.md).`,
+    doc: seeGuide(guide),
     entries: modules.flatMap(definedIn),
   }));
 }

@@ -222,7 +222,7 @@ const matlab = (row: string): string =>
 
 type Row = readonly [title: string, outcomes: ReadonlyMap<string, string>];
 
-/** The table, and what to do below it. */
+/** The contents that all readers get right, a table of the others, and what to do below it. */
 function tableOf(rows: readonly Row[]): string {
   const notes: string[] = [];
   const cell = (row: string, reader: string, found: string) => {
@@ -231,10 +231,15 @@ function tableOf(rows: readonly Row[]): string {
     if (!notes.includes(remedy)) notes.push(remedy);
     return `cannot (${notes.indexOf(remedy) + 1})`;
   };
-  const lines = rows.map(([row, outcomes]) => {
-    const cells = [...outcomes].map(([reader, found]) => cell(row, reader, found));
-    return [row, ...cells, matlab(row)];
-  });
+  const isRight = ([row, outcomes]: Row) =>
+    [...outcomes.values()].every((found) => found === "right") && matlab(row) === "`h5read`";
+  const right = rows.filter(isRight).map(([row]) => row);
+  const lines = rows
+    .filter((row) => !isRight(row))
+    .map(([row, outcomes]) => {
+      const cells = [...outcomes].map(([reader, found]) => cell(row, reader, found));
+      return [row, ...cells, matlab(row)];
+    });
   const head = ["", ...Object.keys(readers), "MATLAB"];
   const widths = head.map((_, at) => {
     return Math.max(3, ...[head, ...lines].map((cells) => (cells[at] as string).length));
@@ -243,7 +248,8 @@ function tableOf(rows: readonly Row[]): string {
   const all = [head, rule, ...lines].map((cells) => {
     return `| ${cells.map((cell, at) => cell.padEnd(widths[at] as number)).join(" | ")} |`;
   });
-  return `${all.join("\n")}\n\n${notes.map((note, at) => `${at + 1}. ${note}`).join("\n")}\n`;
+  const summary = `All these programs read ${right.join("; ")}. They differ in the following:`;
+  return `${summary}\n\n${all.join("\n")}\n\n${notes.map((note, at) => `${at + 1}. ${note}`).join("\n")}\n`;
 }
 
 beforeAll(async () => {
