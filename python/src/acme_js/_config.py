@@ -10,7 +10,7 @@ from typing import Any
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """A read-only snapshot. To change a setting, pass it to ``ParallelMap`` or ``compute()``."""
+    """A read-only copy. To change a setting, pass it to ``ParallelMap`` or ``compute()``."""
 
     func: Callable[..., Any]
     n_calls: int

@@ -30,7 +30,7 @@ class Global:
         self.module, self.generator = module, generator
         self.spans: list[Span] = []
 
-    def snapshot(self) -> Any:
+    def position(self) -> Any:
         """A value that changes with every draw."""
         raise NotImplementedError
 
@@ -42,7 +42,7 @@ class Global:
         return False
 
     def drop_spare_number(self) -> None:
-        """Makes sure that the next draw shows in a snapshot."""
+        """Makes sure that the next draw changes the ``position``."""
 
     def start_stream(self, root: str, key: str) -> None:
         generators.start_stream(self.generator, root, key)
@@ -61,8 +61,8 @@ class Span:
 
     def __init__(self, source: Global) -> None:
         self.source = source
-        self._before, self._stream = source.snapshot(), source.stream()
-        #: The last snapshot of the first stream, as long as the generator is on another.
+        self._before, self._stream = source.position(), source.stream()
+        #: The last position in the first stream, as long as the generator is on another.
         self._left: Any = None
         self._has_drawn = False
         #: Whether it was given a seed, and not only a state, also if that was undone.
@@ -72,12 +72,12 @@ class Span:
     def leave(self, is_seed: bool) -> None:
         self.had_seed |= is_seed
         if self._left is None:
-            self._left = self.source.snapshot()
+            self._left = self.source.position()
             self._has_drawn |= self._left != self._before
 
     def check_return(self) -> None:
         """Libraries save the state, seed the generator for their own use, and restore it."""
-        if self.source.snapshot() == self._left:
+        if self.source.position() == self._left:
             self._left = None
 
     def is_seeded(self) -> bool:
@@ -88,7 +88,7 @@ class Span:
 
     def has_drawn(self) -> bool:
         """Whether numbers were drawn from that first stream."""
-        return self._has_drawn or (self.source.snapshot() != self._before and not self.is_seeded())
+        return self._has_drawn or (self.source.position() != self._before and not self.is_seeded())
 
     def close(self) -> None:
         self.source.spans.remove(self)
@@ -137,7 +137,7 @@ class _Standard(Global):
         start, end = object.__basicsize__, _random.Random.__basicsize__
         self._memory = _view_of(lambda: id(generator) + start, end - start)
 
-    def snapshot(self) -> Any:
+    def position(self) -> Any:
         return self._memory.raw if self._memory else self.generator.getstate()
 
     def drop_spare_number(self) -> None:
@@ -177,7 +177,7 @@ class _NumPy(Global):
             generator.__init__(self._bits)
             generator.set_state(state)
 
-    def snapshot(self) -> Any:
+    def position(self) -> Any:
         if self.generator._bit_generator is not self._bits or self._memory is None:
             return generators.digest_of(self.generator)
         return self._memory.raw
@@ -207,7 +207,7 @@ class _Torch(Global):
 
         self._torch.cuda.manual_seed_all = manual_seed_all
 
-    def snapshot(self) -> Any:
+    def position(self) -> Any:
         import ctypes
 
         state = self.generator.get_state()

@@ -26,10 +26,10 @@ from _acme.indexing.uses import COMMON_NAMES, Function, Uses, followed
 from _acme.joblib_call import JoblibCall
 from _acme.pickling import definitions
 from _acme.randomness import generators
+from acme_js._program._digest_trees import Place
 from acme_js._program._history import program_stack
 from acme_js._program._import_files import ChangedFile, outdated_variables
 from acme_js._program._setters import rules
-from acme_js._program._snapshots import Place
 from acme_js._script import program_texts
 from acme_js._user_code._module_files import ModuleFile, process_start
 from acme_js._user_code._modules import UsersModules

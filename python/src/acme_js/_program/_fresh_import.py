@@ -20,29 +20,29 @@ from typing import Any
 
 from _acme.importing.modules import StoredModules
 from _acme.importing.places import Places
+from acme_js._program._digest_trees import DigestTree, DigestTrees, Place
 from acme_js._program._import_files import ChangedFile
-from acme_js._program._snapshots import Place, Snapshot, Snapshots
 from acme_js._user_code._modules import UsersModules
 
 #: After this time, the values count as stored by the program.
 IMPORT_SECONDS_MAX = 600
 
 #: Each variable after the import: None if it is undefined, and no entry if the import has failed.
-Imported = dict[Place, Snapshot | None]
+Imported = dict[Place, DigestTree | None]
 
 _START = (
     "import pickle, sys; sys.path[:], sys.argv[:], request = pickle.load(sys.stdin.buffer); "
     "from acme_js._program._fresh_import import answer; answer(*pickle.loads(request))"
 )
 
-#: Caches the snapshots and the places already requested, for the present modules and environment.
+#: Caches the trees and the places already requested, for the present modules and environment.
 _known: dict[Any, tuple[Imported, set[Place]]] = {}
 
 
 def freshly_imported(
     modules: UsersModules, imports: list[str], places: list[Place], files: frozenset[ChangedFile]
 ) -> Imported:
-    """Returns snapshots of ``places`` after ``imports``, the modules that a worker imports.
+    """Returns the digest trees of ``places`` after ``imports``, the modules that a worker imports.
 
     ``files`` are those that the imports may read, and that have changed.
     """
@@ -106,8 +106,8 @@ def answer(
     os._exit(0)
 
 
-def _described(places: list[Place]) -> Iterator[tuple[Place, Snapshot | None]]:
-    snapshots = Snapshots(fills_caches=True)
+def _described(places: list[Place]) -> Iterator[tuple[Place, DigestTree | None]]:
+    trees = DigestTrees(fills_caches=True)
     for place in places:
         scope = vars(sys.modules[place.module])
-        yield place, snapshots.of(place, scope[place.name]) if place.name in scope else None
+        yield place, trees.of(place, scope[place.name]) if place.name in scope else None

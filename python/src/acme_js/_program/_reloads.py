@@ -16,7 +16,7 @@ from _acme import module_state
 from _acme.indexing.uses import Uses
 from _acme.pickling import definitions
 from acme_js._fingerprints._fingerprint import Fingerprints
-from acme_js._program._snapshots import UNSENDABLE, Place, Snapshot, Snapshots
+from acme_js._program._digest_trees import UNSENDABLE, DigestTree, DigestTrees, Place
 from acme_js._user_code._reach import Reach, Variable
 
 #: The variables by which a method refers to its class.
@@ -27,10 +27,10 @@ class Reloads:
     """``calls`` has the uses of the calls' code."""
 
     def __init__(
-        self, found: Fingerprints, reach: Reach, calls: Uses, snapshots: Snapshots
+        self, found: Fingerprints, reach: Reach, calls: Uses, trees: DigestTrees
     ) -> None:
         self._found, self._reach, self._calls = found, reach, calls
-        self._snapshots = snapshots
+        self._trees = trees
 
     def is_equal(self, place: Place, value: Any, origin: Variable) -> bool:
         """Whether calls cannot tell a value from that of the variable which it was taken from."""
@@ -43,7 +43,7 @@ class Reloads:
         return all(map(self._is_like_successor, self._definitions_in(home, value)))
 
     def _look_alike(self, place: Place, old: Any, new: Any) -> bool:
-        one, other = (_text_of(self._snapshots.of(place, value)) for value in (old, new))
+        one, other = (_text_of(self._trees.of(place, value)) for value in (old, new))
         return one == other and UNSENDABLE not in one
 
     def _is_like_successor(self, old: Any) -> bool:
@@ -60,7 +60,7 @@ class Reloads:
 
     def _definitions_in(self, place: Place, value: Any) -> Iterator[Any]:
         """The user's functions in a value, and the user's classes of its parts."""
-        for _, one in self._snapshots.places(place, value):
+        for _, one in self._trees.places(place, value):
             kinds = (one if isinstance(one, type) else type(one)).__mro__
             found = [one] if isinstance(one, types.FunctionType) else kinds
             yield from (x for x in found if x.__module__ in self._found.users_modules.files)
@@ -81,7 +81,7 @@ class Reloads:
         return used
 
 
-def _text_of(snapshot: Snapshot) -> str:
-    """Unlike the snapshot itself, it differs by the order of entries."""
-    members = (snapshot.members or {}).items()
-    return f"{snapshot.digest} {[(k, _text_of(one)) for k, one in members if k not in _OWN_CLASS]}"
+def _text_of(tree: DigestTree) -> str:
+    """Unlike the tree itself, it differs by the order of entries."""
+    members = (tree.members or {}).items()
+    return f"{tree.digest} {[(k, _text_of(one)) for k, one in members if k not in _OWN_CLASS]}"

@@ -27,10 +27,10 @@ from acme_js._errors import AcmeError
 from acme_js._fingerprints._fingerprint import Fingerprints
 from acme_js._fingerprints._walk import has_identity
 from acme_js._program._authors import Authors, assigned_by, is_constant
+from acme_js._program._digest_trees import UNSENDABLE, DigestTree, DigestTrees, Place
 from acme_js._program._fresh_import import Imported, freshly_imported
 from acme_js._program._reloads import Reloads
 from acme_js._program._setters import rules
-from acme_js._program._snapshots import UNSENDABLE, Place, Snapshot, Snapshots
 from acme_js._user_code._module_files import ModuleFile
 from acme_js._user_code._reach import Reach, origin_of
 
@@ -66,7 +66,7 @@ class StoredState:
             return
         self._imports = [name for name in self._modules.files if name in found.modules]
         self._authors = Authors(self._modules, self.reach, self._imports, function)
-        self._snapshots = Snapshots()
+        self._trees = DigestTrees()
         self._initializer = Reach(self._modules, [initializer])
         self._initialized = assigned_by(self._initializer.functions)
         self._variables = {Place.of(*k): x for k, x in sorted(self.reach.variables.items())}
@@ -142,7 +142,7 @@ class StoredState:
             if not causes or is_constant(value) or issubclass(type(value), io.IOBase):
                 continue
             is_set = not self._initialized.isdisjoint(key for _, key in place.steps)
-            is_whole = self._snapshots.members(place, value) is None
+            is_whole = self._trees.members(place, value) is None
             if is_whole and not is_set and not self._is_sendable(value):
                 raise AcmeError(
                     f"{os.path.relpath(min(causes).path)} has changed since the import made "
@@ -165,7 +165,7 @@ class StoredState:
         """What an import makes of each variable that may hold something else now."""
         known: Imported = {}
         doubtful = []
-        reloads = Reloads(self._found, self.reach, self._authors.calls, self._snapshots)
+        reloads = Reloads(self._found, self.reach, self._authors.calls, self._trees)
         edited = {name for name, _ in self.reach.variables}
         edited = {name for name in edited if self._file(name).was_edited(sys.modules[name])}
         current = (one for one in self._edited if id(one) not in self._found.definitions)
@@ -179,7 +179,7 @@ class StoredState:
             is_sole = len(statements) == 1 and not self._may_change_at_import(place, value)
             is_new = not statements and not file.index.statements_of("*")
             if is_sole and place.name in file.constants:
-                known[place] = self._snapshots.of(place, file.constants[place.name])
+                known[place] = self._trees.of(place, file.constants[place.name])
             elif _is_of_main(value) or (is_new and self._is_assigned_later(place.name)):
                 known[place] = None
             elif is_sole and (origin := origin_of(self._modules, place.module, place.name)):
@@ -233,21 +233,21 @@ class StoredState:
         return name in self._authors.program.assigned and not is_imports
 
     def _may_be_stored(self, place: Place, value: Any) -> bool:
-        is_whole = self._snapshots.members(place, value) is None
+        is_whole = self._trees.members(place, value) is None
         if self._authors.is_left_to_workers(place, value, is_whole):
             return False
         # A library may fill a module that it is given.
         if place.module.rpartition(".")[2] in self._authors.program.passed:
             return True
-        places = self._snapshots.places(place, value)
+        places = self._trees.places(place, value)
         return any(self._authors.may_be_stored(*one) for one in places if not one[0].is_item)
 
     def _is_sendable(self, value: Any) -> bool:
-        return not self._snapshots.fingerprint(value).startswith(UNSENDABLE)
+        return not self._trees.fingerprint(value).startswith(UNSENDABLE)
 
-    def _differences(self, place: Place, value: Any, before: Snapshot | None) -> Iterator[Change]:
+    def _differences(self, place: Place, value: Any, before: DigestTree | None) -> Iterator[Change]:
         """Yields the changes that turn ``before``, the imported value, into ``value``."""
-        members, program = self._snapshots.members(place, value), self._authors.program
+        members, program = self._trees.members(place, value), self._authors.program
         is_assigned = place.name in (program.keys if place.is_item else program.assigned)
         is_new_item = before is None and place.is_item
         if not is_new_item and self._authors.is_left_to_workers(place, value, members is None):
@@ -258,12 +258,12 @@ class StoredState:
         if before is None:
             yield whole
         elif members is None or before.members is None:
-            digest = self._snapshots.digest(value)
+            digest = self._trees.digest(value)
             # Two connections look alike.
             is_replaced = is_assigned and digest.startswith(UNSENDABLE) and not is_constant(value)
             if members is not None or digest != before.digest or is_replaced:
                 yield whole
-        elif self._snapshots.kind(value) != before.digest:
+        elif self._trees.kind(value) != before.digest:
             yield whole._replace(apply=module_state.assign)
         else:
             inner = [Change(module_state.remove, place.child(x), None) for x in before.members]
@@ -363,7 +363,7 @@ class StoredState:
 
     def _places(self) -> Iterator[tuple[Place, Any]]:
         for variable in self._variables.items():
-            yield from self._snapshots.places(*variable)
+            yield from self._trees.places(*variable)
 
     def _count(self) -> dict[str, str]:
         """Fingerprints the changes, so that they count as part of the map's code."""

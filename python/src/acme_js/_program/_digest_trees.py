@@ -1,7 +1,7 @@
 """Describes a module's variable as a tree of digests, so that two processes can compare it.
 
 ``_stored_state.py`` compares the program's value with that of a fresh import, to find the parts
-that the program has changed. Start at ``Snapshots.of``. A ``Place`` is the path to such a part.
+that the program has changed. Start at ``DigestTrees.of``. A ``Place`` is the path to such a part.
 """
 
 from __future__ import annotations
@@ -70,13 +70,13 @@ class Place(NamedTuple):
         return self.module + "".join(texts)
 
 
-class Snapshot(NamedTuple):
+class DigestTree(NamedTuple):
     #: The digest of the whole value, or only its kind if it has ``members``.
     digest: str
-    members: dict[Step, Snapshot] | None
+    members: dict[Step, DigestTree] | None
 
 
-class Snapshots:
+class DigestTrees:
     """With ``fills_caches``, it calls a cached function to see its unchanged result."""
 
     def __init__(self, fills_caches: bool = False) -> None:
@@ -84,12 +84,12 @@ class Snapshots:
         self._found = Fingerprints(knows_sharing=False)
         self._fills_caches = fills_caches
 
-    def of(self, place: Place, value: Any) -> Snapshot:
+    def of(self, place: Place, value: Any) -> DigestTree:
         members = self.members(place, value)
         if members is None:
-            return Snapshot(self.digest(value), None)
+            return DigestTree(self.digest(value), None)
         inner = {step: self.of(place.child(step), one) for step, one in members.items()}
-        return Snapshot(self.kind(value), inner)
+        return DigestTree(self.kind(value), inner)
 
     def kind(self, value: Any) -> str:
         """Describes a value's type, or which function it is, without its contents."""
