@@ -14,23 +14,23 @@ from collections.abc import Iterable
 from typing import Any
 
 from _acme.indexing.plain_data import KEY_MAX
-from _acme.indexing.syntax import is_main_test
+from _acme.indexing.syntax import DEFINITIONS, FUNCTIONS, IMPORTS, is_main_test, last_name
 
 #: A ``Flow``, in which None is a value that is not followed.
 Flow = Any
 Function = Any
 
+#: With these, code can get hold of a module by a computed name.
+LOADERS = {"import_module", "__import__", "module_from_spec", "getmodule", "resolve_name"}
 #: With these, code can reach any module or another function's variables.
 OF_ANY_SCOPE = frozenset(
-    "import_module __import__ module_from_spec getmodule resolve_name run_module run_path "
-    "__globals__ f_globals f_locals getargvalues getclosurevars __closure__ __main__ "
-    "get_objects get_referrers".split()
-)
+    "run_module run_path __globals__ f_globals f_locals getargvalues getclosurevars __closure__ "
+    "__main__ get_objects get_referrers".split()
+).union(LOADERS)
 #: With these, code can reach all variables of its own scope.
 _OF_OWN_SCOPE = ("locals", "globals", "eval", "exec")
 #: Methods that look up variables by the names in a text.
 _EVALUATORS = re.compile(r".*\.(eval|query)|(ne|numexpr)\.evaluate|.*\.sql", re.DOTALL)
-_FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)
 _COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 #: A text that may be a formula or a query, and one that may name a member of a module.
 _EXPRESSION = re.compile(r"[~@*+\[(<>=]|\bselect\b|\bfrom\b", re.IGNORECASE)
@@ -134,14 +134,14 @@ class _Scope:
             self.uses.append(self.flow_of(node))
         elif isinstance(node, (ast.Assign, ast.AnnAssign)):
             self._assign(node)
-        elif isinstance(node, (ast.Import, ast.ImportFrom)):
+        elif isinstance(node, IMPORTS):
             self._import(node)
         elif isinstance(node, ast.Expr):
             is_text = isinstance(node.value, ast.Constant)
             self._steps.append(None if is_text else self.flow_of(node.value))
         elif isinstance(node, ast.Return) and node.value and not (self._inner or self._is_resumed):
             self._returns.append(self.flow_of(node.value))
-        elif isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)):
+        elif isinstance(node, DEFINITIONS):
             self._bind(node.name, self._definition(node))
         else:
             if isinstance(node, ast.AugAssign):
@@ -196,7 +196,7 @@ class _Scope:
             self._enter(node)
             return None
         flow = self._module.add_function(node)
-        if isinstance(node, _FUNCTIONS) and not getattr(node, "decorator_list", None):
+        if isinstance(node, (*FUNCTIONS, ast.Lambda)) and not getattr(node, "decorator_list", None):
             return flow
         self.uses.append(flow)
         self.visit_all(getattr(node, "decorator_list", ()))
@@ -229,7 +229,7 @@ class _Scope:
         return None
 
     def _place(self, node: ast.expr) -> Flow:
-        name = getattr(node, "attr", None) or getattr(node, "id", "")
+        name = last_name(node)
         self._module.is_open |= name in OF_ANY_SCOPE
         if isinstance(node, ast.Subscript):
             return ["item", self.flow_of(node.value), self._key_of(node.slice)]

@@ -22,7 +22,7 @@ from typing import Any
 from _acme.exemptions import catches
 from _acme.exemptions.code import PLAIN_DECORATORS
 from _acme.indexing.configs import Files, take_configs
-from _acme.indexing.flows import ModuleFlows
+from _acme.indexing.flows import LOADERS, ModuleFlows
 from _acme.indexing.index import Index
 from _acme.indexing.known_names import assignment_of
 from _acme.indexing.local_names import EVALUATORS, FRAME_READERS, OTHER_NAMES, number_locals
@@ -37,8 +37,6 @@ READERS = {
     **dict.fromkeys(("__annotations__", "__annotate__"), "types"),
     **dict.fromkeys(("f_lineno", "co_firstlineno", "linecache", "get_source"), "text"),
 }
-#: With these, code can get hold of a module by a computed name.
-LOADERS = {"import_module", "__import__", "module_from_spec", "getmodule", "resolve_name"}
 #: With these, code can enumerate the names of any module, so they count as listing all modules.
 NAMESPACES = {"__globals__", "f_globals", "run_module", "run_path", "__all__"}
 #: These enumerate the names of one object, and ``GETTERS`` look one name up in it.
@@ -71,6 +69,7 @@ def outline(
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")
+            # The tree is changed below, so it cannot be the shared one of `index_of`.
             tree = ast.parse(text)
             # The parser accepts some mistakes, such as a repeated parameter.
             compile(tree, "<module>", "exec", dont_inherit=True)
