@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from _acme.kernel.scored_failures import ScoredFailures, memory_limit
+from _acme.migrations import fields
 
 #: The columns that are not arguments. No parameter can have such a name.
 FUNCTION, CALLBACKS, ORDER = "(function)", "(callbacks)", "(order of keywords)"
@@ -45,8 +46,7 @@ class JoblibCall:
 
         given = {name: one for name, one in row.items() if one is not Absent}
         function = given.pop(FUNCTION, self.function)
-        # A call that 0.5.0 has stored has no attempt.
-        wrapper, (backend, n_jobs), *attempt = given.pop(CONTEXT)
+        wrapper, (backend, n_jobs), attempt = fields.joblib_context(given.pop(CONTEXT))
         # The callbacks are only there to be compared. The call has them in its bookkeeping.
         given.pop(CALLBACKS, None)
         given.update(given.pop(BOOKKEEPING, {}))
@@ -61,4 +61,4 @@ class JoblibCall:
             value = function(*args, **given)
         if not seen.has_lacked_memory:
             return value
-        return {OUT_OF_MEMORY: "".join(attempt), VALUE: value, LIMIT: memory_limit()}
+        return {OUT_OF_MEMORY: attempt, VALUE: value, LIMIT: memory_limit()}

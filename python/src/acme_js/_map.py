@@ -299,6 +299,7 @@ class ParallelMap:
         self, calls: Calls, given: dict[str, Any], connection: Connection, is_here: bool = False
     ) -> PickledMap:
         from acme_js._generators import earlier_children, rewound
+        from acme_js._migrations._migration import continue_from
         from acme_js._pickling._objects import PickledMap
 
         place = self._place(given)
@@ -314,7 +315,7 @@ class ParallelMap:
             if given.get("write_worker_results", True) and not is_here:
                 pickled.add_configs()
             if folder:
-                pickled.continue_from(stored, folder)
+                continue_from(pickled, stored, folder)
             if not is_here:
                 pickled.surroundings.refuse_differences()
         return pickled

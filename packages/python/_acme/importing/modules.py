@@ -18,6 +18,7 @@ from importlib.machinery import ModuleSpec
 from typing import Any
 
 from _acme.importing import search_path, versions
+from _acme.migrations import fields
 
 #: Among the texts, a config file that modules parse is in base64, under its path with this ending.
 PARSED = "/(parsed)"
@@ -224,9 +225,7 @@ def installed_path(info: dict[str, Any]) -> list[search_path.Entry]:
 
 
 def _search_path(info: dict[str, Any]) -> list[search_path.Entry]:
-    pickled = info.get("pickled", {})
-    # Runs of 0.4.0 and earlier have only the user's folders, which come first.
-    return pickled.get("searchPath") or [(one, "added") for one in pickled.get("path", ())]
+    return fields.search_path(info.get("pickled", {}))
 
 
 def _users_folders(info: dict[str, Any]) -> list[str]:

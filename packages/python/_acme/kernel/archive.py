@@ -179,10 +179,8 @@ def _load_code(codes: list[types.CodeType], data: bytes) -> types.CodeType:
 class Archive:
     """Call ``initialize`` once in each process, and then ``load`` for each call."""
 
-    def __init__(self, spec: dict[str, Any]) -> None:
-        self.entries = Entries(spec)
-        #: False for archives of version 0.3.0, which pickled function and arguments separately.
-        self._has_layers = "shared" in self.entries
+    def __init__(self, entries: Entries) -> None:
+        self.entries = entries
         #: The last call's copies of the generators that several calls have; see ``streams.py``.
         self.generators: Sequence[tuple[Any, ...]] = ()
         #: The variables of ``__main__`` after the initializer.
@@ -190,7 +188,7 @@ class Archive:
         #: The pickle of the layer ``shared`` that was last examined for state.
         self._examined = b""
         #: That layer, as long as it can serve further calls.
-        self._kept: tuple[_Layer, stateless.Snapshot] | None = None
+        self._kept: tuple[_Layer, stateless.Referents] | None = None
         self._add_sources()
 
     def _add_sources(self) -> None:
@@ -199,8 +197,6 @@ class Archive:
 
     def initialize(self, setting_up: Any = contextlib.nullcontext) -> None:
         """Creates the ``__main__`` from which every call of this process starts."""
-        if not self._has_layers:
-            return
         self._main = sys.modules["__main__"] = types.ModuleType("__main__")
         # Keeps multiprocessing from running the user's script in the processes that it spawns.
         self._main.__spec__ = importlib.machinery.ModuleSpec("__main__", None)
@@ -223,10 +219,6 @@ class Archive:
         """Returns the function and its arguments by name, untouched by any earlier call."""
         identity, references = references, dict(references)
         references.pop(generators.REPEAT, None)
-        if not self._has_layers:
-            self.entries.begin_call({})
-            function = _Layer(self.entries, "function").value
-            return function, {name: self._value(one, ()) for name, one in references.items()}
         layers = self.layers(carried or {})
         shared = layers[1]
         self.generators = shared.value.get("generators", ())
@@ -236,7 +228,6 @@ class Archive:
         stored = {k: one for k, one in references.items() if one[0] == "#" and k not in values}
         if stored and (linked := linked_entry(stored)) in self.entries:
             values = {**values, **_Layer(self.entries, linked, layers).value}
-        # Archives of 0.5.0 do not have the order of the keywords.
         return function, {
             name: values[name] if name in values else self._value(references[name], layers)
             for name in shared.value.get("order", references)
@@ -255,7 +246,7 @@ class Archive:
 
     def _begin_call(self, carried: Mapping[str, Any]) -> _Layer:
         """Returns the layer ``shared`` for the next call, and gives ``__main__`` its variables."""
-        if self._kept is None or not self._kept[1].is_intact():
+        if self._kept is None or not self._kept[1].are_intact():
             self._drop_shared()
         self.entries.begin_call(carried)
         if carried and "sources" in self.entries:
@@ -270,8 +261,9 @@ class Archive:
         shared = _Layer(self.entries, "shared", [self._process])
         if data != self._examined:
             self._examined = data
-            snapshot = stateless.snapshot_of(_members(shared.value), shared.imported, self._lasting)
-            self._kept = (shared, snapshot) if snapshot else None
+            members = _members(shared.value)
+            referents = stateless.referents_of(members, shared.imported, self._lasting)
+            self._kept = (shared, referents) if referents else None
         return shared
 
     def _drop_shared(self) -> None:

@@ -50,7 +50,7 @@ def counts_for(role: str, value: Any) -> bool:
 class CallSettings:
     """``digests`` has those of the kernel's settings that differ from their defaults, by name.
 
-    It is None in archives up to version 0.6.0, whose calls report nothing.
+    It is None for a map that was stored without them, whose calls then report nothing.
     """
 
     def __init__(self, digests: Mapping[str, str] | None) -> None:

@@ -18,9 +18,11 @@ from typing import Any
 
 from _acme import source
 from _acme.joblib_call import JoblibCall
-from _acme.kernel import archive, exceptions, missing_names, settings
+from _acme.kernel import exceptions, missing_names, settings
 from _acme.kernel.call_settings import CallSettings
 from _acme.kernel.other_versions import OtherVersions
+from _acme.migrations import fields
+from _acme.migrations.archives import open_archive
 from _acme.observing import pools
 from _acme.observing.openers import after_import, remove_callbacks
 from _acme.randomness import generators
@@ -43,8 +45,7 @@ class Function:
         self._name = spec["name"]
         self.settings = CallSettings(self._spec.get("settings"))
         self.has_config_arguments = bool(self._spec.get("configs", {}).get("arguments"))
-        # Up to version 0.6.0, which sent no settings, calls could have other versions.
-        in_kernel = self._spec.get("versions", {}) if "settings" in self._spec else {}
+        in_kernel = fields.required_versions(self._spec)
         imports = spec.get("text", "").split()
         self._versions = OtherVersions(in_kernel, imports, {*unused, "cloudpickle"})
         #: The kernel's cell labels, such as ``Cell In[3]``, by file name.
@@ -69,7 +70,7 @@ class Function:
                 f"{self._name} was stored by Python {version}, whose bytecode {sys.executable} "
                 "cannot run: use that version, or run the map again from this one"
             )
-        self.archive = archive.Archive(self._spec)
+        self.archive = open_archive(self._spec)
         entries = self.archive.entries
         kernel = json.loads(entries.read("kernel")) if "kernel" in entries else {}
         self.cells, self._kernel_names = kernel.get("cells", {}), kernel.get("names", [])

@@ -21,8 +21,6 @@ class Library(NamedTuple):
     #: Returns the settings that differ from the defaults.
     read: Callable[[Any], Values]
     apply: Callable[[Any, Values], object]
-    #: The first format of ``acme_js`` whose calls got these settings.
-    since: int = 2
 
 
 def _changed(values: Values, defaults: Values) -> Values:
@@ -279,14 +277,14 @@ LIBRARIES = {
     "sklearn": Library(_read_sklearn, lambda sklearn, values: sklearn.set_config(**values)),
     "pandas": Library(_read_pandas, _apply_pandas),
     "torch": Library(_read_torch, _apply_torch),
-    "jax": Library(_read_jax, _apply_jax, since=3),
-    "mpmath": Library(_read_mpmath, _apply_mpmath, since=3),
-    "xarray": Library(_read_xarray, _apply_xarray, since=3),
-    "cvxpy": Library(_read_cvxpy, _apply_cvxpy, since=3),
+    "jax": Library(_read_jax, _apply_jax),
+    "mpmath": Library(_read_mpmath, _apply_mpmath),
+    "xarray": Library(_read_xarray, _apply_xarray),
+    "cvxpy": Library(_read_cvxpy, _apply_cvxpy),
     "decimal": Library(_read_decimal, _apply_decimal),
     "matplotlib": Library(_read_matplotlib, lambda module, values: module.rcParams.update(values)),
     "hydra": Library(_read_hydra, _apply_hydra),
-    "locale": Library(_read_locale, _apply_locale, since=3),
+    "locale": Library(_read_locale, _apply_locale),
     "sys": Library(_read_limits, _apply_limits),
     "logging": Library(_read_logging, _apply_logging),
 }

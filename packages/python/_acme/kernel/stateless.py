@@ -1,9 +1,9 @@
 """Decides whether a loaded function can serve the next call too, instead of being loaded again.
 
 That needs two things. It must consist only of functions, immutable values and imported objects,
-which ``snapshot_of`` checks once. And no call must have assigned to a variable, cell or attribute
-of those functions, which ``Snapshot.is_intact`` checks before each call. Searching the bytecode for
-such assignments instead would miss ``globals()``, ``exec``, and libraries that get a function.
+which ``referents_of`` checks once. And no call must have assigned to a variable, cell or attribute
+of those functions, which ``Referents.are_intact`` checks before each call. Searching the bytecode
+for such assignments instead would miss ``globals()``, ``exec``, and libraries that get a function.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _MAKERS = frozenset(
 )
 
 
-class Snapshot:
+class Referents:
     """What some functions, cells and dicts refer to."""
 
     def __init__(self, holders: list[Any]) -> None:
@@ -40,7 +40,7 @@ class Snapshot:
         self._dicts = [one for one in holders if type(one) is dict]
         self._contents = self._read()
 
-    def is_intact(self) -> bool:
+    def are_intact(self) -> bool:
         now = self._read()
         return len(now) == len(self._contents) and all(map(operator.is_, now, self._contents))
 
@@ -49,9 +49,9 @@ class Snapshot:
         return [*gc.get_referents(*self._holders), *itertools.chain(*self._dicts)]
 
 
-def snapshot_of(
+def referents_of(
     values: Iterable[Any], imported: Iterable[tuple[str, Any]], lasting: Mapping[int, Any]
-) -> Snapshot | None:
+) -> Referents | None:
     """Returns None if the values, or the variables of ``__main__``, may have state.
 
     ``imported`` has what their pickle has looked up by name, each after its module's name.
@@ -81,7 +81,7 @@ def snapshot_of(
         else:
             return None
     has_other_calls = any(key not in seen and one not in _MAKERS for key, one in by_name.items())
-    return None if has_other_calls else Snapshot(list(holders.values()))
+    return None if has_other_calls else Referents(list(holders.values()))
 
 
 def _is_constant(value: Any) -> bool:

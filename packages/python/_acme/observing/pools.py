@@ -139,10 +139,10 @@ def adopt(
     if call is not None:
         # Recreate the call's `__main__`, since the pool's tasks refer to its functions and
         # classes.
-        from _acme.kernel.archive import Archive
+        from _acme.migrations.archives import open_archive
 
         spec, references, carried = call
-        archive = Archive(spec)
+        archive = open_archive(spec)
         archive.initialize()
         archive.load(references, carried)
         current_call = call

@@ -41,7 +41,7 @@ class Streams:
 
     def __init__(self, module: str, spec: dict[str, Any]) -> None:
         pickled = spec.get("pickled")
-        #: False for joblib's calls, and for archives of version 0.5.0 and earlier.
+        #: False for a map that was stored without streams, as joblib's calls are.
         self._is_on = pickled is None or "streams" in pickled
         self._map_number = pickled["streams"]["mapNumber"] if pickled and self._is_on else 0
         self._module = module

@@ -6,10 +6,9 @@ has the derived value. Calls still get the objects with their caches.
 
 There are two entry points, each with its own tables:
 
-- ``without_caches`` filters an object's attributes, by ``_CACHES`` and ``_CORRECTIONS``. Format 2
-  of the fingerprints had only this one.
+- ``without_caches`` filters an object's attributes, by ``_CACHES`` and ``_CORRECTIONS``.
 - ``emptied`` rewrites what ``__reduce__`` returns, by ``_EMPTIED`` at the end of the file. New
-  entries belong there, since ``_migration.py`` turns it off to recognize the runs of format 2.
+  entries belong there, since a migration turns it off to recognize the runs stored without them.
 """
 
 from __future__ import annotations

@@ -45,7 +45,7 @@ class Fingerprint:
     digest: str
     #: A stable label for each object whose identity matters, by the object's id.
     marks: dict[int, str]
-    #: The class of an object in it whose state format 2 compared only in part.
+    #: The class of an object in it that counts by more than its pickle, for ``_migrations``.
     extended: str | None
     generators: dict[int, tuple[str, Any]]
 
@@ -71,10 +71,9 @@ class Fingerprints:
         self.ignored_effort, self.knows_sharing = ignored_effort, knows_sharing
         #: The members of ``ignored_effort`` that occurred in this map's estimators.
         self.dropped_effort: set[str] = set()
-        #: Whether these two rules have applied. If so, earlier releases had other fingerprints.
+        #: Whether these two rules have applied, which ``_migrations`` needs to know.
         self.has_resolved_configs = self.has_emptied_caches = False
-        #: The class of an object whose state format 2 compared only in part, for each code part or
-        #: argument digest that has one.
+        #: The ``Fingerprint.extended`` of each code part or argument digest that has one.
         self.extended: dict[str, str] = {}
         self.users_modules = UsersModules()
         #: The modules that workers must import, and the source files of code pickled by value.

@@ -21,8 +21,10 @@ from acme_js._display import Display
 from acme_js._errors import AcmeError, warn
 from acme_js._futures._batch import GENERATORS_MAX, Batch, Origin, PickledCall, forget_oldest
 from acme_js._futures._call_queue import Call, CallQueue
-from acme_js._futures._replay import Run, Runs
+from acme_js._futures._replay import Run
 from acme_js._futures._server import Server
+from acme_js._migrations import _adoption
+from acme_js._migrations._pool_runs import MigratingRuns
 from acme_js._options import initializer_of
 from acme_js._results._exceptions import remove_unread
 
@@ -53,7 +55,7 @@ class GrowingMaps:
         self._maps: list[_Map] = []
         #: Those of them that ``stop`` has told the server to end.
         self._stopped: list[_Map] = []
-        self._runs = Runs(self._folder, self._stored, self._tags)
+        self._runs = MigratingRuns(self._folder, self._stored, self._tags)
         self._ids = itertools.count()
         self._warnings: set[str] = set()
         self._queue: CallQueue = CallQueue(
@@ -175,7 +177,7 @@ class GrowingMaps:
             )
         run, stored = self._runs.choose(batch)
         batch.pickled.run_parts = run.parts
-        batch.pickled.adopt(stored, self._folder, {})
+        _adoption.adopt(batch.pickled, stored, self._folder, {})
         number = self._begin(batch, run)
         self._maps.append(_Map(number, key, batch.origin(), run))
         return self._maps[-1]

@@ -11,12 +11,10 @@ from __future__ import annotations
 import collections
 import os
 import re
-import types
 from collections.abc import Callable, Collection, Sequence
 from typing import Any, NamedTuple
 
 from _acme.indexing.local_names import OTHER_NAMES
-from _acme.pickling import definitions
 from acme_js._fingerprints._digests import joined
 from acme_js._fingerprints._variables import INITIALIZER, NOTES, VERSION, Parts
 from acme_js._futures._batch import Batch, Variant
@@ -33,7 +31,7 @@ Stored = dict[str, Any]
 class Record(NamedTuple):
     """The field ``replay`` of a run's stored function."""
 
-    #: The code of the calls whose keys name none. Empty as long as the run has its ``former`` code.
+    #: The code of the calls whose keys name none.
     code: Parts
     #: The definitions of the calls whose keys name none. Edits add entries, and change none.
     definitions: Parts
@@ -43,10 +41,13 @@ class Record(NamedTuple):
     setting: list[str]
     #: The digest and the label of each variable of the first call. A table shows what differs.
     first: dict[str, list[Any]]
-    #: If a release up to 0.6.0 began the run, its code and variables, which keys left out.
+    #: Only ``_migrations/_pool_runs.py`` uses these two.
     former: Parts | None = None
-    #: The tags of the other functions that such a run had when its code was first edited.
     former_tags: Sequence[str] = ()
+
+    def with_code_of(self, batch: Batch) -> Record:
+        known = {**batch.separated.definitions, **self.definitions}
+        return self._replace(code=_code_of(batch), definitions=known)
 
 
 class Run:
@@ -85,29 +86,24 @@ class Run:
         return self._variants[whole]
 
     def _variant(self, batch: Batch, whole: str) -> Variant:
-        record, now, parts = self.record, batch.separated, batch.pickled.code_parts
-        is_former = parts == record.former or _tag(batch) in record.former_tags
-        if is_former or (record.former is not None and not record.code):
-            former = record.former or {}
-            key = "" if parts == former else whole
-            names = [k for k in now.variables if parts.get(k) != former.get(k)]
-            labels = {name: _label(name, now.values[name], parts[name]) for name in names}
-            return Variant(key, key[:SHOWN_DIGITS], {"values": labels} if labels else None)
-        code = _other(now.code, record.code if batch.is_code else {})
-        named = _other(now.definitions, record.definitions if batch.is_code else {})
+        record, now = self.record, batch.separated
+        code, named = self._other_code(batch)
         key = joined(map(_digest, (now.variables, named, code)))
         variables = _labelled_variables(batch)
         other = {k: one[1] for k, one in variables.items() if one != record.first.get(k)}
         tag = whole if code else key if other or named else ""
         # Their values are the same throughout a run, but they tell one run from another.
         other |= {k: x for k, (_, x) in variables.items() if k in record.modules and _is_number(x)}
-        is_plain = not (code or named)
-        if is_plain and record.former is not None and _has_variables_of(record.former, batch):
-            return Variant("", "", None)
         first = {k: record.first[k][1] for k in other if k in record.first}
         lacking = sorted(record.first.keys() - variables.keys())
         shown = {"values": other, "first": first, "lacking": lacking}
         return Variant(key, tag[:SHOWN_DIGITS], shown if other or lacking else None)
+
+    def _other_code(self, batch: Batch) -> tuple[Parts, Parts]:
+        """Returns the code and the definitions of a batch that are not the run's own."""
+        record, now = self.record, batch.separated
+        code = _other(now.code, record.code if batch.is_code else {})
+        return code, _other(now.definitions, record.definitions if batch.is_code else {})
 
 
 class Runs:
@@ -128,30 +124,19 @@ class Runs:
         found = {name: self._stored(name) for name in self._names_in_folder(batch.name)}
         runs = {name: one for name, one in found.items() if one is not None}
         setting = self._setting(batch)
-        free = [k for k, one in runs.items() if k not in self._taken and _has_modules(one, batch)]
+        free = [k for k in runs if k not in self._taken and self._has_modules(runs[k], batch)]
         name = max(free, key=lambda k: _likeness(runs[k], batch, setting), default=None)
         name = name or self._new_name(batch.name, {*runs, *self._taken})
         self._taken.add(name)
         now, stored = batch.separated, runs.get(name)
         modules = batch.pickled.surroundings.state.parts
         if stored is None:
-            main = runs.get(batch.name, {}).get("replay")
-            first = main["first"] if main and not main["former"] else _labelled_variables(batch)
+            first = self._first_variables(runs.get(batch.name), batch)
             record = Record(_code_of(batch), now.definitions, modules, setting, first)
         else:
-            record = Record(**stored["replay"]) if "replay" in stored else _former(stored, batch)
-            record = record._replace(modules=modules, setting=setting)
-            if self._is_edited(name, record, batch):
-                if not record.code:
-                    record = record._replace(former_tags=self._tags(name))
-                known = {**now.definitions, **record.definitions}
-                record = record._replace(code=_code_of(batch), definitions=known)
-        parts = record.former
-        if record.code or parts is None:
-            # Workers see from this name whether there is an initializer.
-            parts = record.code | ({INITIALIZER: "given"} if INITIALIZER in now.values else {})
-        repeats = self._repeats.setdefault(name, collections.Counter())
-        return Run(name, record, parts, repeats), stored
+            record = self._record_of(stored, batch)._replace(modules=modules, setting=setting)
+            record = self._updated(name, record, batch)
+        return self._run_of(name, record, batch), stored
 
     def release(self, run: Run) -> None:
         """Lets a later batch choose a run that was interrupted."""
@@ -175,22 +160,35 @@ class Runs:
         folder = os.path.relpath(os.getcwd(), self._folder)
         return [_digest(changed), joined([ascii(folder)]), batch.of_process]
 
-    def _is_edited(self, name: str, record: Record, batch: Batch) -> bool:
-        now, parts = batch.separated, batch.pickled.code_parts
-        before, compared = record.code, _code_of(batch)
-        if not before:
-            before = record.former or {}
-            names = [k for k in now.definitions if not definitions.is_imported(now.values[k])]
-            names = [VERSION, NOTES, INITIALIZER, *names] if batch.is_code else [VERSION]
-            compared = {k: parts[k] for k in names if k in parts}
-            if len(before) > 1 and (INITIALIZER in before) != (INITIALIZER in parts):
-                return True
+    def _has_modules(self, stored: Stored, batch: Batch) -> bool:
+        """Whether the run's calls had the values that the program has now stored in its modules."""
+        return bool(stored["replay"]["modules"] == batch.pickled.surroundings.state.parts)
+
+    def _first_variables(self, main: Stored | None, batch: Batch) -> dict[str, list[Any]]:
+        """All runs of a function show how they differ from the first call of its ``main`` run."""
+        return main["replay"]["first"] if main else _labelled_variables(batch)
+
+    def _record_of(self, stored: Stored, batch: Batch) -> Record:
+        return Record(**stored["replay"])
+
+    def _updated(self, name: str, record: Record, batch: Batch) -> Record:
+        """Gives the record the code of the batch, if that is an edit of the run's."""
+        is_edited = self._is_edited(name, record.code, _code_of(batch), batch)
+        return record.with_code_of(batch) if is_edited else record
+
+    def _run_of(self, name: str, record: Record, batch: Batch) -> Run:
+        # Workers see from this name whether there is an initializer.
+        added = {INITIALIZER: "given"} if INITIALIZER in batch.separated.values else {}
+        repeats = self._repeats.setdefault(name, collections.Counter())
+        return Run(name, record, record.code | added, repeats)
+
+    def _is_edited(self, name: str, before: Parts, compared: Parts, batch: Batch) -> bool:
         if before.get(VERSION) != compared[VERSION]:
             return True
         if all(before.get(k, one) == one for k, one in compared.items()):
             return False
         # An earlier session may have had this definition besides the run's own.
-        return _tag(batch) not in self._tags(name)
+        return tag_of(batch) not in self._tags(name)
 
 
 def _numbered(name: str, number: int) -> str:
@@ -201,8 +199,8 @@ def _digest(parts: Parts) -> str:
     return joined(sorted(map(" ".join, parts.items())))
 
 
-def _tag(batch: Batch) -> str:
-    """Its ``acme_function`` if its code is not the run's, and in any case up to 0.6.0."""
+def tag_of(batch: Batch) -> str:
+    """Its ``acme_function`` if its code is not the run's."""
     return f"{batch.name} #{_digest(batch.pickled.code_parts)[:SHOWN_DIGITS]}"
 
 
@@ -215,7 +213,7 @@ def _code_of(batch: Batch) -> Parts:
     return code if batch.is_code else {VERSION: code[VERSION]}
 
 
-def _label(name: str, value: Any, digest: str) -> Any:
+def label_of(name: str, value: Any, digest: str) -> Any:
     return labels_of(name, [value], [f"#{digest}"])[0]
 
 
@@ -228,24 +226,7 @@ def _labelled_variables(batch: Batch) -> dict[str, list[Any]]:
     values = {**now.values, **{str(one.place): one.value for one in state.changes}}
     parts = {**state.parts, **now.variables}
     names = (parts.keys() & values.keys()) - {batch.name, INITIALIZER}
-    return {k: [parts[k], _label(k, values[k], parts[k])] for k in sorted(names)}
-
-
-def _has_modules(stored: Stored, batch: Batch) -> bool:
-    """Whether the run's calls had the values that the program has now stored in its modules."""
-    pickled, state = batch.pickled, batch.pickled.surroundings.state
-    if "replay" in stored:
-        then = pickled.former_surroundings(stored).state if state.has_equal_reloads else state
-        return stored["replay"]["modules"] in (state.parts, then.parts)
-    modules = {*stored.get("modules", ()), *batch.pickled.found.users_modules.files}
-    prefixes = tuple(f"{one}." for one in modules)
-    places = {name for name in stored["parts"] if name.startswith(prefixes)}
-
-    def suits(parts: Parts) -> bool:
-        is_stored = all(stored["parts"].get(k, "?").endswith(one) for k, one in parts.items())
-        return is_stored and places <= parts.keys()
-
-    return suits(state.parts) or suits(pickled.former_surroundings(stored).state.parts)
+    return {k: [parts[k], label_of(k, values[k], parts[k])] for k in sorted(names)}
 
 
 def _likeness(stored: Stored, batch: Batch, setting: list[str]) -> int:
@@ -257,29 +238,3 @@ def _likeness(stored: Stored, batch: Batch, setting: list[str]) -> int:
     differences += sum(one != other for one, other in zip(before, setting, strict=False))
     names = [one for one in stored.get("names", ()) if one != OTHER_NAMES]
     return -differences - (names != batch.pickled.found.names())
-
-
-def _former(stored: Stored, batch: Batch) -> Record:
-    """The record of a run that an earlier release began. Its parts include the set-up."""
-    added = batch.pickled.other_parts()
-    parts = {
-        name: one.removesuffix(added.get(name, ""))
-        for name, one in stored["parts"].items()
-        if name.isidentifier() or name in (VERSION, NOTES, INITIALIZER) or name == batch.name
-    }
-    return Record({}, {}, {}, [], {}, {name: one for name, one in parts.items() if one})
-
-
-def _has_variables_of(former: Parts, batch: Batch) -> bool:
-    """Whether a batch differs from the first of an earlier release in nothing but bytecode."""
-    now, parts = batch.separated, batch.pickled.code_parts
-
-    def is_code(name: str) -> bool:
-        value: Any = now.values.get(name)
-        if name not in now.definitions:
-            return name in (VERSION, NOTES)
-        is_function = type(value) is types.FunctionType and not definitions.is_imported(value)
-        data = is_function and (value.__defaults__ or value.__kwdefaults__ or vars(value))
-        return name not in former or (is_function and not data and not value.__closure__)
-
-    return all(parts.get(k) == former.get(k) or is_code(k) for k in {*parts, *former})

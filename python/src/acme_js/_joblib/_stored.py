@@ -23,6 +23,7 @@ from acme_js._joblib._inputs import YieldedCalls
 from acme_js._joblib._parallel import OnEnd
 from acme_js._joblib._search import describe_search, record_search
 from acme_js._map import ParallelMap
+from acme_js._migrations._migration import continue_other_run
 from acme_js._results._exceptions import remove_unread
 from acme_js._run import VALUES_AT_ONCE, Run
 from acme_js._serve import _pool
@@ -165,9 +166,8 @@ class _BlockMap(ParallelMap):
             pickled = self._pickled(self._calls, options, connection)
             answer = folder.arrange(connection, pickled.request, options)
             if answer["moves"]:
-                pickled.request.pop("former", None)
                 stored = connection.ask({"op": "stored", **self._place(options)}, Display())
-                pickled.continue_from(stored, options["output_dir"])
+                continue_other_run(pickled, stored, options["output_dir"])
         if answer["takesOtherInputs"] and not options.get("update"):
             self.extras["resume"] = {"update": True, "isRepeat": True}
         pickled.elsewhere = folder.arrays

@@ -1,6 +1,7 @@
 """Lets a run from an earlier release keep its results, although fingerprints have since changed.
 
-``migrate`` fingerprints the current map by that release's rules, for comparison with the run.
+Start at ``continue_from``. It fingerprints the current map by that release's rules, for comparison
+with the run.
 
 - Code and inputs that match by that release's rules keep their results. Format 1 is that of 0.3.0.
   Format 2, of 0.4.0, is today's with fewer caches left out.
@@ -19,15 +20,15 @@ import types
 from typing import Any, NamedTuple
 
 from _acme.exemptions.settings import OF_ALL, role_of
-from _acme.kernel.settings import LIBRARIES
 from acme_js._fingerprints._map_fingerprints import MapFingerprints, Settings
 from acme_js._generators import with_states
-from acme_js._migrations import _fingerprint_0_3
+from acme_js._migrations import _adoption, _fingerprint_0_3
 from acme_js._migrations._former_rules import Fingerprints04, Fingerprints05
+from acme_js._pickling._objects import FORMAT, PickledMap
 
-#: The format of the archive and the fingerprints.
-FORMAT = 3
 _RELEASES = {1: "0.3.0", 2: "0.4.0"}
+#: The libraries whose settings calls get since format 3. Format 2 sent those of the others.
+_SENT_SINCE_3 = ("jax", "mpmath", "xarray", "cvxpy", "locale")
 
 Parts = dict[str, str]
 
@@ -41,7 +42,26 @@ class Migration(NamedTuple):
     warnings: list[str]
 
 
-def migrate(
+def continue_from(pickled: PickledMap, stored: dict[str, Any] | None, folder: str) -> None:
+    """Adds to a map what it needs to resume the run in ``folder``, whose function is ``stored``."""
+    states = pickled.generators.without_maps if pickled.generators else []
+    migration = _migrate(stored, pickled.fingerprints, pickled.surroundings.settings, states)
+    if migration is not None:
+        pickled.surroundings.settings = migration.settings
+        if migration.record is not None:
+            pickled.stored_function.update(parts=pickled.parts(), migration=migration.record)
+            pickled.stored_function["extended"] = pickled.found.extended
+        pickled.warnings += migration.warnings
+    _adoption.adopt(pickled, stored, folder, migration.former if migration else {})
+
+
+def continue_other_run(pickled: PickledMap, stored: dict[str, Any] | None, folder: str) -> None:
+    """Like ``continue_from``, after another run has been moved into the folder."""
+    pickled.request.pop("former", None)
+    continue_from(pickled, stored, folder)
+
+
+def _migrate(
     stored: dict[str, Any] | None,
     now: MapFingerprints,
     settings: Settings,
@@ -102,7 +122,8 @@ def _format_of_results(stored: dict[str, Any]) -> int:
 
 def _was_sent(name: str, values: dict[str, Any], began: int) -> bool:
     """Whether the format ``began`` sent this library's settings, or none of them counts."""
-    return LIBRARIES[name].since <= began or all(role_of(name, one) != OF_ALL for one in values)
+    since = 3 if name in _SENT_SINCE_3 else 2
+    return since <= began or all(role_of(name, one) != OF_ALL for one in values)
 
 
 def _former_fingerprints(

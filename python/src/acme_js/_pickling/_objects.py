@@ -18,18 +18,18 @@ from _acme.randomness import generators, global_generators
 from acme_js._arguments import Calls
 from acme_js._fingerprints._configs import describe_configs
 from acme_js._fingerprints._fingerprint import Renamed
-from acme_js._fingerprints._map_fingerprints import MapDefinition, fingerprint_map
+from acme_js._fingerprints._map_fingerprints import MapDefinition, MapFingerprints, fingerprint_map
 from acme_js._fingerprints._spellings import Spellings, kept_digests
 from acme_js._fingerprints._variables import Separated, separated
 from acme_js._generators import Children, SharedGenerators, key_of_call, with_states
-from acme_js._migrations import _adoption
-from acme_js._migrations._migration import FORMAT, migrate
 from acme_js._pickling._archive import ArchiveWriter
 from acme_js._pickling._archive_stores import FolderArchive, MemoryArchive
 from acme_js._pickling._labels import describe_arguments
 from acme_js._program._lost_writes import only_written
 from acme_js._program._surroundings import Surroundings
 
+#: The format of the archive and the fingerprints.
+FORMAT = 3
 #: A captured variable larger than this causes a warning.
 CAPTURED_BYTES = 100_000_000
 
@@ -88,6 +88,10 @@ class PickledMap:
         return self._map.definition
 
     @property
+    def fingerprints(self) -> MapFingerprints:
+        return self._map
+
+    @property
     def code_parts(self) -> dict[str, str]:
         return self._map.code_parts
 
@@ -101,7 +105,7 @@ class PickledMap:
         found, (_, name, calls, initializer) = self.found, self._map.definition
         pickled: dict[str, Any] = {
             "format": FORMAT,
-            "parts": self._parts(),
+            "parts": self.parts(),
             "details": found.details,
             "positional": calls.positional,
             "path": found.users_modules.folders,
@@ -144,15 +148,10 @@ class PickledMap:
         return self.surroundings.state.reach.passes_module or not found.held.isdisjoint(modules)
 
     @property
-    def _pickled(self) -> dict[str, Any]:
+    def stored_function(self) -> dict[str, Any]:
+        """The part of ``request`` that a run stores as its function."""
         pickled: dict[str, Any] = self.request["pickled"]
         return pickled
-
-    def former_surroundings(self, stored: dict[str, Any]) -> Surroundings:
-        """Those that the release of a stored function would find."""
-        if stored["parts"] == self._parts() or not _adoption.may_differ(stored, self.surroundings):
-            return self.surroundings
-        return _adoption.former_surroundings(self._map.definition, stored)
 
     def separated(self) -> Separated:
         return separated(self._map)
@@ -161,10 +160,10 @@ class PickledMap:
         """The fingerprints of what counts as code, besides the function and its variables."""
         return self.surroundings.added_to(self._map.setting_parts(self.surroundings.settings))
 
-    def _parts(self) -> dict[str, str]:
-        return self.surroundings.added_to(self._own_parts())
+    def parts(self) -> dict[str, str]:
+        return self.surroundings.added_to(self.own_parts())
 
-    def _own_parts(self) -> dict[str, str]:
+    def own_parts(self) -> dict[str, str]:
         return {**self.run_parts, **self._map.setting_parts(self.surroundings.settings)}
 
     def only_written(self) -> list[str]:
@@ -181,7 +180,7 @@ class PickledMap:
     def add_configs(self) -> None:
         """Lets the map's configs count by entry. A map that gets further functions must not."""
         if configs := describe_configs(self._map, self.surroundings.state):
-            self._pickled["configs"] = configs
+            self.stored_function["configs"] = configs
 
     def start_streams(self, position: int, copies: dict[int, Any]) -> None:
         """Seeds the copied generators for a call in this process, as a worker would.
@@ -204,53 +203,12 @@ class PickledMap:
                 generators.start_stream(generator, root, key)
             yield
 
-    def continue_from(self, stored: dict[str, Any] | None, folder: str) -> None:
-        """Adds what is needed to resume a run that an earlier release began."""
-        states = self.generators.without_maps if self.generators else []
-        migration = migrate(stored, self._map, self.surroundings.settings, states)
-        if migration is not None:
-            self.surroundings.settings = migration.settings
-            if migration.record is not None:
-                self._pickled.update(parts=self._parts(), migration=migration.record)
-                self._pickled["extended"] = self.found.extended
-            self.warnings += migration.warnings
-        self.adopt(stored, folder, migration.former if migration else {})
-
-    def adopt(self, stored: dict[str, Any] | None, folder: str, former: dict[str, Any]) -> None:
-        """Completes ``former``, the fingerprints of an earlier release, by the surroundings."""
-        if stored is None:
-            return
-        now, then = self.surroundings, self.former_surroundings(stored)
-        is_earlier = _adoption.is_earlier(stored)
-        if not former and (is_earlier or then.added_to({}) != now.added_to({})):
-            former = {"references": self.references, "parts": self._own_parts()}
-        if is_earlier:
-            names = {*self.found.names(), *now.state.reach.names}
-            name = self._map.definition.name
-            former["settings"] = _adoption.adopted_settings(now, names, folder, name)
-        if "parts" in former:
-            # A release that had no surroundings computed without them, so they are a change.
-            former["parts"] = then.added_to(former["parts"])
-        if former:
-            self.request["former"] = former
-        if stored["parts"] not in (self._parts(), former.get("parts")):
-            return
-        if left_out := sorted([*(now.labels() - then.labels()), *now.unsent * is_earlier]):
-            self.warnings.append(
-                f"an earlier release of acme began this run without {' and '.join(left_out)}, "
-                "and its results are kept: if that changes values, give another output_dir"
-            )
-        # What did not stop the run then does not stop it now, as long as its code is the same.
-        if (waived := _adoption.waived(stored, now)) is not None:
-            now.waived = waived
-            self._pickled.update(waived=waived, versions={})
-
     def write(self, folder: str, syncs: bool) -> None:
         with FolderArchive(folder, syncs) as archive:
             archive.elsewhere = self.elsewhere
             self.write_to(archive)
         self.elsewhere.update(dict.fromkeys(archive.files[1:], folder))
-        self._pickled.update(folder=folder, files=archive.files)
+        self.stored_function.update(folder=folder, files=archive.files)
 
     def write_to(self, archive: FolderArchive | MemoryArchive) -> None:
         function, _, calls, initializer = self._map.definition

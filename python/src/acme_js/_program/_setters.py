@@ -55,7 +55,7 @@ _MUTATORS |= {"discard"}
 
 
 class Rules:
-    """Applies the lists of exemptions. A migration replaces it by those of an earlier release."""
+    """Applies the lists of exemptions. ``_migrations`` has subclasses with other lists."""
 
     #: Whether a value that a reload has made again is no change.
     knows_equal_values = True

@@ -68,7 +68,7 @@ class Surroundings:
         self.parts.update(self.set_up.parts)
         #: The set-up that stops the map, since workers cannot repeat it.
         self.unsent = list(dict.fromkeys(self.set_up.unsent)) if initializer is None else []
-        #: The part of it with which an earlier release has let the run begin.
+        #: The part of it that does not stop the map, since its stored run has begun without it.
         self.waived: list[str] = []
 
     @property
