@@ -156,6 +156,9 @@ importers:
       '@acme/acme':
         specifier: workspace:^
         version: link:../packages/acme
+      '@acme/changes':
+        specifier: workspace:^
+        version: link:../packages/changes
       '@acme/client':
         specifier: workspace:^
         version: link:../packages/client
@@ -165,12 +168,18 @@ importers:
       '@acme/credentials':
         specifier: workspace:^
         version: link:../packages/credentials
+      '@acme/futures':
+        specifier: workspace:^
+        version: link:../packages/futures
       '@acme/hdf5':
         specifier: workspace:^
         version: link:../packages/hdf5
       '@acme/jobqueue':
         specifier: workspace:^
         version: link:../packages/jobqueue
+      '@acme/map':
+        specifier: workspace:^
+        version: link:../packages/map
       '@acme/protocol':
         specifier: workspace:^
         version: link:../packages/protocol
@@ -274,6 +283,12 @@ importers:
       '@acme/backend':
         specifier: workspace:^
         version: link:../backend
+      '@acme/calls':
+        specifier: workspace:^
+        version: link:../calls
+      '@acme/changes':
+        specifier: workspace:^
+        version: link:../changes
       '@acme/client':
         specifier: workspace:^
         version: link:../client
@@ -286,21 +301,36 @@ importers:
       '@acme/credentials':
         specifier: workspace:^
         version: link:../credentials
+      '@acme/futures':
+        specifier: workspace:^
+        version: link:../futures
       '@acme/jobqueue':
         specifier: workspace:^
         version: link:../jobqueue
+      '@acme/map':
+        specifier: workspace:^
+        version: link:../map
       '@acme/mpi':
         specifier: workspace:^
         version: link:../mpi
       '@acme/protocol':
         specifier: workspace:^
         version: link:../protocol
+      '@acme/python':
+        specifier: workspace:^
+        version: link:../python
+      '@acme/runs':
+        specifier: workspace:^
+        version: link:../runs
       '@acme/runtime':
         specifier: workspace:^
         version: link:../runtime
       '@acme/serialize':
         specifier: workspace:^
         version: link:../serialize
+      '@acme/tables':
+        specifier: workspace:^
+        version: link:../tables
       commander:
         specifier: 'catalog:'
         version: 14.0.3
@@ -310,9 +340,12 @@ importers:
 
   packages/backend:
     dependencies:
-      '@acme/client':
+      '@acme/calls':
         specifier: workspace:^
-        version: link:../client
+        version: link:../calls
+      '@acme/cluster':
+        specifier: workspace:^
+        version: link:../cluster
       '@acme/comm':
         specifier: workspace:^
         version: link:../comm
@@ -322,6 +355,12 @@ importers:
       '@acme/credentials':
         specifier: workspace:^
         version: link:../credentials
+      '@acme/futures':
+        specifier: workspace:^
+        version: link:../futures
+      '@acme/map':
+        specifier: workspace:^
+        version: link:../map
       '@acme/mpi':
         specifier: workspace:^
         version: link:../mpi
@@ -343,6 +382,9 @@ importers:
 
   packages/calls:
     dependencies:
+      '@acme/changes':
+        specifier: workspace:^
+        version: link:../changes
       '@acme/credentials':
         specifier: workspace:^
         version: link:../credentials
@@ -372,6 +414,28 @@ importers:
         specifier: 'catalog:'
         version: 3.3.6
 
+  packages/changes:
+    dependencies:
+      '@acme/credentials':
+        specifier: workspace:^
+        version: link:../credentials
+      '@acme/protocol':
+        specifier: workspace:^
+        version: link:../protocol
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
+      get-tsconfig:
+        specifier: 'catalog:'
+        version: 4.14.6
+    devDependencies:
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
+      unbash:
+        specifier: 'catalog:'
+        version: 6.0.6
+
   packages/client:
     dependencies:
       '@acme/calls':
@@ -383,21 +447,15 @@ importers:
       '@acme/comm':
         specifier: workspace:^
         version: link:../comm
-      '@acme/config':
+      '@acme/futures':
         specifier: workspace:^
-        version: link:../config
-      '@acme/credentials':
-        specifier: workspace:^
-        version: link:../credentials
-      '@acme/dashboard':
-        specifier: workspace:^
-        version: link:../dashboard
+        version: link:../futures
       '@acme/hdf5':
         specifier: workspace:^
         version: link:../hdf5
-      '@acme/mpi':
+      '@acme/map':
         specifier: workspace:^
-        version: link:../mpi
+        version: link:../map
       '@acme/protocol':
         specifier: workspace:^
         version: link:../protocol
@@ -407,28 +465,12 @@ importers:
       '@acme/runs':
         specifier: workspace:^
         version: link:../runs
-      '@acme/runtime':
-        specifier: workspace:^
-        version: link:../runtime
       '@acme/serialize':
         specifier: workspace:^
         version: link:../serialize
       '@acme/tables':
         specifier: workspace:^
         version: link:../tables
-      get-tsconfig:
-        specifier: 'catalog:'
-        version: 4.14.6
-      picomatch:
-        specifier: 'catalog:'
-        version: 4.0.7
-    devDependencies:
-      '@types/picomatch':
-        specifier: 'catalog:'
-        version: 4.0.3
-      unbash:
-        specifier: 'catalog:'
-        version: 6.0.6
 
   packages/cluster:
     dependencies:
@@ -534,21 +576,11 @@ importers:
         specifier: 'catalog:'
         version: 1.6.32
 
-  packages/hdf5:
+  packages/futures:
     dependencies:
-      '@acme/runtime':
+      '@acme/calls':
         specifier: workspace:^
-        version: link:../runtime
-    devDependencies:
-      h5wasm:
-        specifier: 'catalog:'
-        version: 0.10.3
-
-  packages/jobqueue:
-    dependencies:
-      '@acme/client':
-        specifier: workspace:^
-        version: link:../client
+        version: link:../calls
       '@acme/cluster':
         specifier: workspace:^
         version: link:../cluster
@@ -561,6 +593,52 @@ importers:
       '@acme/credentials':
         specifier: workspace:^
         version: link:../credentials
+      '@acme/hdf5':
+        specifier: workspace:^
+        version: link:../hdf5
+      '@acme/mpi':
+        specifier: workspace:^
+        version: link:../mpi
+      '@acme/protocol':
+        specifier: workspace:^
+        version: link:../protocol
+      '@acme/python':
+        specifier: workspace:^
+        version: link:../python
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
+      '@acme/serialize':
+        specifier: workspace:^
+        version: link:../serialize
+
+  packages/hdf5:
+    dependencies:
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
+    devDependencies:
+      h5wasm:
+        specifier: 'catalog:'
+        version: 0.10.3
+
+  packages/jobqueue:
+    dependencies:
+      '@acme/cluster':
+        specifier: workspace:^
+        version: link:../cluster
+      '@acme/comm':
+        specifier: workspace:^
+        version: link:../comm
+      '@acme/config':
+        specifier: workspace:^
+        version: link:../config
+      '@acme/credentials':
+        specifier: workspace:^
+        version: link:../credentials
+      '@acme/futures':
+        specifier: workspace:^
+        version: link:../futures
       '@acme/protocol':
         specifier: workspace:^
         version: link:../protocol
@@ -586,9 +664,67 @@ importers:
         specifier: 'catalog:'
         version: 3.1.7
     devDependencies:
+      '@acme/map':
+        specifier: workspace:^
+        version: link:../map
       '@types/tar-stream':
         specifier: 'catalog:'
         version: 3.1.5
+
+  packages/map:
+    dependencies:
+      '@acme/calls':
+        specifier: workspace:^
+        version: link:../calls
+      '@acme/changes':
+        specifier: workspace:^
+        version: link:../changes
+      '@acme/cluster':
+        specifier: workspace:^
+        version: link:../cluster
+      '@acme/comm':
+        specifier: workspace:^
+        version: link:../comm
+      '@acme/config':
+        specifier: workspace:^
+        version: link:../config
+      '@acme/credentials':
+        specifier: workspace:^
+        version: link:../credentials
+      '@acme/dashboard':
+        specifier: workspace:^
+        version: link:../dashboard
+      '@acme/futures':
+        specifier: workspace:^
+        version: link:../futures
+      '@acme/hdf5':
+        specifier: workspace:^
+        version: link:../hdf5
+      '@acme/protocol':
+        specifier: workspace:^
+        version: link:../protocol
+      '@acme/python':
+        specifier: workspace:^
+        version: link:../python
+      '@acme/runs':
+        specifier: workspace:^
+        version: link:../runs
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
+      '@acme/serialize':
+        specifier: workspace:^
+        version: link:../serialize
+      '@acme/tables':
+        specifier: workspace:^
+        version: link:../tables
+      picomatch:
+        specifier: 'catalog:'
+        version: 4.0.7
+    devDependencies:
+      '@types/picomatch':
+        specifier: 'catalog:'
+        version: 4.0.3
 
   packages/mpi:
     dependencies:
@@ -652,6 +788,9 @@ importers:
 
   packages/runs:
     dependencies:
+      '@acme/changes':
+        specifier: workspace:^
+        version: link:../changes
       '@acme/config':
         specifier: workspace:^
         version: link:../config

@@ -27,7 +27,7 @@ const endToEnd = {
 
 /** They look at what their process has done or holds, so each has one of its own. */
 const inFreshProcess = [
-  "packages/client/src/shell/dropped-futures.test.ts",
+  "packages/futures/src/shell/dropped-futures.test.ts",
   "packages/protocol/src/key.test.ts",
   "packages/worker/src/exec/garbage.test.ts",
 ];
@@ -69,12 +69,12 @@ const long = [
 
 /** The same of one package. */
 const longUnits = [
-  "packages/acme/src/results-rows.test.ts",
-  "packages/client/src/command/run-command.test.ts",
-  "packages/client/src/parallel-map/session/result-files.test.ts",
-  "packages/client/src/parallel-map/session/{consolidate,folder-truth}.test.ts",
-  "packages/comm/src/{slow-handshake,slow-link,transports}.test.ts",
-  "packages/hdf5/src/{encode-file,encode-virtual,filled-group,publish-file}.test.ts",
+  "packages/acme/src/runs/results-rows.test.ts",
+  "packages/map/src/command/run-command.test.ts",
+  "packages/map/src/session/result-files.test.ts",
+  "packages/map/src/session/{consolidate,folder-truth}.test.ts",
+  "packages/comm/src/{slow-handshake,slow-link,transports/transports}.test.ts",
+  "packages/hdf5/src/*/{encode-file,encode-virtual,filled-group,publish-file}.test.ts",
   "packages/jobqueue/src/detached/busy-queue.test.ts",
   "packages/scheduler/src/scenarios/chaos.test.ts",
   "packages/serialize/src/acceptance/*.test.ts",

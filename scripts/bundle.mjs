@@ -24,8 +24,9 @@ const packages = fileURLToPath(new URL("../packages", import.meta.url));
 /** Started rather than imported, each alone in its thread or process. */
 const programs = {
   acme: ["src/cli.ts", "src/joined/joined-main.ts", "src/joined/joined-hooks.ts"],
-  client: ["src/parallel-map/detached/coordinator-main.ts"],
+  client: ["src/coordinator-main.ts"],
   jobqueue: ["src/shell/watchdog-main.ts"],
+  map: ["src/detached/coordinator-main.ts"],
   mpi: ["src/team/member-main.ts", "src/team/member-thread.ts"],
   scheduler: ["src/cli.ts"],
   serialize: ["src/load/stored-hooks-main.ts"],
@@ -103,7 +104,7 @@ const shipped = {
   calls: [
     "src/map/write-results.ts",
     "src/map/make-calls.ts",
-    "src/map/hash-file.ts",
+    "src/watch/hash-file.ts",
     "src/observe/node-hooks.ts",
     "src/command/run-command.ts",
     "src/python/run-python.ts",

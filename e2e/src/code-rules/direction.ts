@@ -3,6 +3,8 @@
 import type { Package } from "./repository.js";
 
 const foundations = ["protocol", "config", "hdf5"];
+const belowClient = [...foundations, "comm", "serialize", "credentials", "python", "calls"];
+const ofRuns = ["changes", "runs", "tables"];
 
 const besideRuntime: Readonly<Record<string, readonly string[]>> = {
   protocol: [],
@@ -33,28 +35,30 @@ const besideRuntime: Readonly<Record<string, readonly string[]>> = {
   ],
   // Knows no clients: they hand it functions for teams.
   mpi: ["protocol", "config", "comm", "serialize", "credentials", "scheduler", "worker", "cluster"],
+  // Gets plain data, and knows neither maps nor run folders. Of the credentials it uses only the user's key.
+  changes: ["protocol", "credentials"],
   // Run folders. Knows no cluster, and no function but as stored bytes.
-  runs: [...foundations, "serialize", "credentials", "python"],
+  runs: [...foundations, "serialize", "credentials", "python", "changes"],
   // Runs inside tasks, so it loads no client.
-  calls: ["protocol", "serialize", "credentials", "python", "runs", "mpi"],
+  calls: ["protocol", "serialize", "credentials", "python", "changes", "runs", "mpi"],
   tables: ["protocol", "config", "runs"],
-  // Starts schedulers and workers only through `cluster`, which loads them lazily. Of the dashboard it
-  // reads only the page of a run's report.
-  client: [
+  // Knows no maps. Starts schedulers and workers only through `cluster`, which loads them lazily.
+  futures: [...belowClient, "cluster", "mpi"],
+  // Of the dashboard it reads only the page of a run's report.
+  map: [...belowClient, ...ofRuns, "cluster", "futures", "dashboard"],
+  // Only exports.
+  client: [...belowClient, ...ofRuns, "cluster", "futures", "map"],
+  // Starts a scheduler in a thread, and workers by the path of their command. Only its tests use the map.
+  jobqueue: [
     ...foundations,
     "comm",
-    "serialize",
     "credentials",
-    "python",
-    "runs",
-    "calls",
-    "tables",
+    "scheduler",
+    "worker",
     "cluster",
-    "mpi",
-    "dashboard",
+    "futures",
+    "map",
   ],
-  // Starts a scheduler in a thread, and workers by the path of their command.
-  jobqueue: [...foundations, "comm", "credentials", "scheduler", "worker", "cluster", "client"],
   // What its ranks become it loads only under a launcher.
   backend: [
     "protocol",
@@ -64,17 +68,20 @@ const besideRuntime: Readonly<Record<string, readonly string[]>> = {
     "credentials",
     "scheduler",
     "worker",
+    "cluster",
     "mpi",
-    "client",
+    "calls",
+    "futures",
+    "map",
   ],
   // Loads no code of schedulers and workers itself.
   acme: [
-    ...foundations,
-    "comm",
-    "serialize",
-    "credentials",
+    ...belowClient,
+    ...ofRuns,
     "cluster",
     "mpi",
+    "futures",
+    "map",
     "client",
     "backend",
     "jobqueue",
@@ -89,6 +96,9 @@ const besideRuntime: Readonly<Record<string, readonly string[]>> = {
     "worker",
     "cluster",
     "mpi",
+    "changes",
+    "futures",
+    "map",
     "client",
     "backend",
     "jobqueue",
@@ -128,9 +138,17 @@ export function findDirectionOffences(packages: readonly Package[]): string[] {
 
 /** The folders of a topic, such that each imports only from those before it. */
 export const folderOrders: Readonly<Record<string, readonly string[]>> = {
-  "packages/calls/src": ["observe", "command", "python", "starts", "map"],
+  "packages/calls/src": ["observe", "command", "python", "starts", "watch", "map"],
+  "packages/changes/src": [
+    "exemptions",
+    "model",
+    "edits",
+    "compare",
+    "today",
+    "records",
+    "scripts",
+  ],
   "packages/runs/src": [
-    "core",
     "files",
     "packs",
     "inputs",
@@ -140,12 +158,16 @@ export const folderOrders: Readonly<Record<string, readonly string[]>> = {
     "table",
     "upkeep",
   ],
-  "packages/client/src/parallel-map": [
+  "packages/map/src": [
     "errors",
+    "python",
+    "command",
     "core",
     "inputs",
     "options",
     "report",
+    "stored",
+    "dependencies",
     "rerun",
     "status",
     "results-page",

@@ -1,7 +1,7 @@
 // Packages depend in one direction, cores are pure with all that they load, and the client loads no server.
 // What a pure file must not contain is in biome.json.
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { build } from "esbuild";
 import { execa } from "execa";
 import { expect, it } from "vitest";
@@ -33,14 +33,31 @@ it("package dependencies follow the table of layers", () => {
 it.each(Object.entries(folderOrders))("has no cycle among the folders of %s", (top, order) => {
   const offences = listPaths(top).flatMap((path) => {
     const [folder = "", file] = path.slice(top.length + 1).split("/");
-    if (file === undefined || folder === "fixtures" || path.endsWith(".test.ts")) return [];
+    if (file === undefined || /\/fixtures\/|\.test\.ts$/.test(path)) return [];
     const allowed = order.slice(0, order.indexOf(folder) + 1);
     if (allowed.length === 0) return [`${path}: its folder is missing in direction.ts`];
-    const imports = readSource(path).text.matchAll(/(?:from |import\()"\.\.\/([\w-]+)\//g);
-    const others = Array.from(imports, ([, name = ""]) => name);
+    const imports = readSource(path).text.matchAll(/(?:from |import\()"(\.\.\/[^"]+)"/g);
+    const others = Array.from(imports, ([, specifier = ""]) => join(path, "..", specifier))
+      .map((target) => target.slice(top.length + 1).split("/"))
+      .flatMap(([name = "", file]) => (file === undefined ? [] : name));
     return others.flatMap((name) => (allowed.includes(name) ? [] : `${path}: imports ${name}/`));
   });
   expectNone(offences, "These imports go against e2e/src/code-rules/direction.ts:");
+});
+
+it("has no crowded folder", () => {
+  const mostFiles = 20;
+  const sources = [...listPaths("packages"), ...listPaths("python/src")].filter(
+    (path) => /\.(?:tsx?|py|c|h)$/.test(path) && !/\/fixtures\/|\.test\.ts$/.test(path),
+  );
+  const folders = sources.map((path) => dirname(path));
+  const offences = [...new Set(folders)].filter(
+    (folder) => folders.filter((one) => one === folder).length > mostFiles,
+  );
+  expectNone(
+    offences,
+    `These folders have more than ${mostFiles} source files; group them by topic:`,
+  );
 });
 
 it("stats, lists and deletes the files of runs only through @acme/runtime/files", () => {
@@ -50,7 +67,9 @@ it("stats, lists and deletes the files of runs only through @acme/runtime/files"
   const offences = [
     "packages/runs/src",
     "packages/calls/src/map",
-    "packages/client/src/parallel-map",
+    "packages/calls/src/watch",
+    "packages/changes/src/today",
+    "packages/map/src",
   ]
     .flatMap((folder) => listPaths(folder).map((path) => readSource(path)))
     .filter(({ path, text, isTest }) => !isTest && path !== exception && call.test(text))
@@ -71,12 +90,12 @@ it("deletes the files of runs only after a check of ownership", () => {
     "status/records.ts": "the reserved space, which holds no data",
     "status/run-index.ts": "not in a run folder",
     "status/waiting-submissions.ts": "not in a run folder",
-    "session/objects-folder.ts": "not in a run folder",
+    "planning/objects-folder.ts": "not in a run folder",
   };
   const deletion = /\b(?:cleanUp|removeFile)(?:Sync)?\(/;
   // A synchronous deletion may follow the check within the same few statements.
   const checked = /refuseUnlessHeld\(\);(?:(?!await)[^}]){0,300}?removeFileSync\(/g;
-  const offences = ["packages/runs/src", "packages/client/src/parallel-map"]
+  const offences = ["packages/runs/src", "packages/map/src"]
     .flatMap((folder) => listPaths(folder).map((path) => readSource(path)))
     .filter(
       ({ path, isTest }) => !isTest && !Object.keys(exceptions).some((end) => path.endsWith(end)),

@@ -1,6 +1,6 @@
 // Checks file names, header comments, line widths, and text that is specific to one machine or
 // date.
-import { isForeignVariable } from "@acme/runtime/exemptions";
+import { isForeignVariable } from "@acme/changes";
 import { expect, it } from "vitest";
 import { expectNone } from "./offences.js";
 import { listPaths, readSource } from "./repository.js";
@@ -96,5 +96,5 @@ it("every variable that acme sets or reads is exempt from change detection", () 
         isForeignVariable(name) ? [] : `${path}: ${name}`,
       ),
     );
-  expectNone(offences, "Add these to packages/runtime/src/exemptions/variables.ts:");
+  expectNone(offences, "Add these to packages/changes/src/exemptions/variables.ts:");
 });

@@ -3,7 +3,8 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { calledFromShell, each, ParallelMap, python } from "@acme/client";
+import { each, ParallelMap, python } from "@acme/client";
+import { calledFromShell } from "@acme/map";
 import { afterAll, expect, it } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";
 import { pythonFor } from "./site.js";

@@ -18,7 +18,8 @@ const found = (prefix: string, text: string, pattern: RegExp): string[] =>
 
 /** Files that compute the keys that they read, and how to find those keys in their text. */
 const computedKeys: Readonly<Record<string, (text: string) => string[]>> = {
-  "packages/client/src/target.ts": (text) => found(`${comm}tls.`, text, /\bsetting\("(.+?)"\)/g),
+  "packages/futures/src/clusters/target.ts": (text) =>
+    found(`${comm}tls.`, text, /\bsetting\("(.+?)"\)/g),
   "packages/credentials/src/access.ts": (text) =>
     matches(text, /const encryptionSetting = "(.+?)"/g),
   "packages/scheduler/src/configured-settings.ts": (text) => [

@@ -1,5 +1,5 @@
 // Harmless changes around the data, with real files: of their metadata, beside them in a folder, and in a run
-// that calls read. `runs/src/core/data-changes.test.ts` has the rules.
+// that calls read. `changes/src/compare/data-changes.test.ts` has the rules.
 import { hash } from "node:crypto";
 import fs from "node:fs";
 import { createRequire } from "node:module";

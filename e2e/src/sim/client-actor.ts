@@ -10,7 +10,7 @@ import {
   type StatusChange,
   step,
   validate,
-} from "@acme/client/core";
+} from "@acme/futures/core";
 import {
   type ClientId,
   clientId,

@@ -13,18 +13,18 @@ export interface PlantedBug {
 
 const scheduler = "scheduler/dist/core";
 const worker = "worker/dist/core";
-const client = "client/dist/core";
+const client = "futures/dist/core";
 
 export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "retries are not counted down",
-    module: `${scheduler}/engine/worker-messages.js`,
+    module: `${scheduler}/engine/peers/worker-messages.js`,
     before: "task.retries -= 1;",
     after: "",
   },
   {
     name: "a copy that is gone still counts",
-    module: `${scheduler}/engine/worker-messages.js`,
+    module: `${scheduler}/engine/peers/worker-messages.js`,
     before: "    dropReplica(turn, task, worker);\n        runTransitions(turn);",
     after: "    runTransitions(turn);",
   },
@@ -43,7 +43,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "a client that never comes back keeps its keys",
-    module: `${scheduler}/engine/clients.js`,
+    module: `${scheduler}/engine/peers/clients.js`,
     before: "if (client.reconnectDeadlineMs <= turn.nowMs)",
     after: "if (false)",
   },
@@ -55,7 +55,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "the cache of fitting workers is never renewed",
-    module: `${scheduler}/engine/workers.js`,
+    module: `${scheduler}/engine/peers/workers.js`,
     before: "turn.state.workersVersion += 1;",
     after: "",
   },

@@ -6,7 +6,7 @@
 import { createRequire } from "node:module";
 import { sparkActions } from "@acme/jobqueue/spark-commands";
 import { CommanderError } from "commander";
-import type { MapOutcome } from "./map-command.js";
+import type { MapOutcome } from "./map/map-command.js";
 import { type Actions, createProgram } from "./program.js";
 
 const print = (text: string): void => void process.stderr.write(text);
@@ -64,14 +64,14 @@ const actions: Actions = {
   async map(target, flags) {
     await ignoreSighupUnderNohup();
     await registerBatchSystems();
-    const { mapCommand } = await import("./map-command.js");
+    const { mapCommand } = await import("./map/map-command.js");
     printOutcome(await mapCommand(target, flags));
   },
 
   async resume(folder, flags) {
     await ignoreSighupUnderNohup();
     await registerBatchSystems();
-    const { resumeCommand } = await import("./map-command.js");
+    const { resumeCommand } = await import("./map/map-command.js");
     printOutcome(await resumeCommand(folder, flags));
   },
 
@@ -85,8 +85,8 @@ const actions: Actions = {
   async results(folderOrScript, flags) {
     await registerBatchSystems();
     const folder = await resolveRunFolder(folderOrScript);
-    const { waitForExitCode, resultsCommand } = await import("./results-report.js");
-    const { printRows } = await import("./results-rows.js");
+    const { waitForExitCode, resultsCommand } = await import("./runs/results-report.js");
+    const { printRows } = await import("./runs/results-rows.js");
     const waitExitCode = flags.wait ? await waitForExitCode(folder, flags) : 0;
     if ((flags.table ?? flags.frame ?? flags.sort ?? flags.head) !== undefined)
       await printRows(folder, flags, print);
@@ -96,7 +96,7 @@ const actions: Actions = {
 
   async cancel(folderOrScript, { name }) {
     await registerBatchSystems();
-    const { cancelRun } = await import("@acme/client");
+    const { cancelRun } = await import("@acme/map");
     const { detached, done, calls, fromScript } = await cancelRun(
       await resolveRunFolder(folderOrScript),
       {
@@ -111,20 +111,20 @@ const actions: Actions = {
 
   async answer(answer, folderOrScript, { name }) {
     await registerBatchSystems();
-    const { answerStop } = await import("@acme/client");
+    const { answerStop } = await import("@acme/map");
     print(`acme: ${await answerStop(await resolveRunFolder(folderOrScript), answer, { name })}\n`);
   },
 
   async log(folder, call, flags) {
     await registerBatchSystems();
-    const { logCommand } = await import("./call-commands.js");
+    const { logCommand } = await import("./runs/call-commands.js");
     await logCommand(folder, call, flags);
   },
 
   async debug(folder, call, flags) {
     await ignoreSighupUnderNohup();
     await registerBatchSystems();
-    const { debugCommand } = await import("./call-commands.js");
+    const { debugCommand } = await import("./runs/call-commands.js");
     const exitCode = await debugCommand(folder, call, flags, childStopSignal);
     // The function may have left timers or sockets open.
     process.stdout.write("", () => process.exit(exitCode));
@@ -132,9 +132,9 @@ const actions: Actions = {
 
   async runs({ json, all }) {
     await registerBatchSystems();
-    const { listRuns } = await import("@acme/client");
+    const { listRuns } = await import("@acme/map");
     const { commandText } = await import("@acme/runtime");
-    const { runsText } = await import("./run-list.js");
+    const { runsText } = await import("./runs/run-list.js");
     const runs = await listRuns({ limit: all ? Number.POSITIVE_INFINITY : undefined });
     if (json) process.stdout.write(`${JSON.stringify(runs, null, 2)}\n`);
     else if (runs.length > 0) print(runsText(runs));
@@ -151,41 +151,41 @@ const actions: Actions = {
   },
 
   async env(name) {
-    const { envCommand } = await import("./cluster-commands.js");
+    const { envCommand } = await import("./clusters/cluster-commands.js");
     await envCommand(name);
   },
 
   async list(flags) {
-    const { listCommand } = await import("./cluster-commands.js");
+    const { listCommand } = await import("./clusters/cluster-commands.js");
     await listCommand(flags);
   },
 
   async status(name, flags) {
-    const { statusCommand } = await import("./cluster-commands.js");
+    const { statusCommand } = await import("./clusters/cluster-commands.js");
     await statusCommand(name, flags);
   },
 
   async top(name, flags) {
     await ignoreSighupUnderNohup();
-    const { topCommand } = await import("./cluster-commands.js");
+    const { topCommand } = await import("./clusters/cluster-commands.js");
     await topCommand(name, flags, abortOnSignals);
   },
 
   async connect(target, name, flags) {
     await ignoreSighupUnderNohup();
-    const { connectCommand } = await import("./cluster-commands.js");
+    const { connectCommand } = await import("./clusters/cluster-commands.js");
     await connectCommand(target, name, flags, abortOnSignals().signal);
   },
 
   async jobs({ json }) {
-    const { jobsText, listJobs } = await import("./jobs.js");
+    const { jobsText, listJobs } = await import("./clusters/jobs.js");
     const jobs = await listJobs();
     if (json) process.stdout.write(`${JSON.stringify(jobs, null, 2)}\n`);
     else print(jobs.length > 0 ? jobsText(jobs) : "None of your clusters has jobs in the queue.\n");
   },
 
   async cleanJobs(cluster, { yes = false }) {
-    const { cleanJobs } = await import("./clean-jobs.js");
+    const { cleanJobs } = await import("./clusters/clean-jobs.js");
     const wasConfirmed = await cleanJobs({ cluster, skipsConfirmation: yes, print });
     if (!wasConfirmed) process.exitCode = 1;
   },

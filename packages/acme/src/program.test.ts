@@ -1,8 +1,8 @@
 // Parsing of the command line, and the text that commands print.
 import { expect, it } from "vitest";
-import { clusterListText } from "./cluster-list.js";
+import { clusterListText } from "./clusters/cluster-list.js";
+import { statusText } from "./clusters/status-report.js";
 import { type Actions, createProgram } from "./program.js";
-import { statusText } from "./status-report.js";
 
 async function called(...words: string[]): Promise<unknown[]> {
   let call: unknown[] = [];

@@ -4,8 +4,8 @@
 import { defaultClusterName } from "@acme/config/names";
 import { addSparkCommands, type SparkActions } from "@acme/jobqueue/spark-commands";
 import { Command } from "commander";
-import { addCallCommands, type CallActions } from "./call-options.js";
-import { addMapCommands, type MapActions } from "./map-options.js";
+import { addMapCommands, type MapActions } from "./map/map-options.js";
+import { addCallCommands, type CallActions } from "./runs/call-options.js";
 import { addSbatchCommand, type SbatchActions } from "./sbatch/sbatch-options.js";
 
 const clusterArgHelp =

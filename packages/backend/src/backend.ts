@@ -2,15 +2,16 @@
 // `Client` and `ParallelMap`.
 
 import { randomInt, randomUUID } from "node:crypto";
+import type { TaskContext } from "@acme/calls/task-context";
+import type { Client } from "@acme/futures";
+import { each, type MapError, ParallelMap } from "@acme/map";
 import {
-  type Client,
-  each,
+  ArgumentError,
+  checkOptions,
+  expectKind,
   isAcmeError,
-  type MapError,
-  ParallelMap,
-  type TaskContext,
-} from "@acme/client";
-import { ArgumentError, checkOptions, expectKind, wrongArgument } from "@acme/protocol";
+  wrongArgument,
+} from "@acme/protocol";
 import { defaultedParameter, parametersOf } from "@acme/serialize";
 import { BroadcastValue, isRegistered, registerValue } from "./broadcast-value.js";
 import { callModel, extractThrown, type ModelJob, toOriginalError } from "./call-model.js";

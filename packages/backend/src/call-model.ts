@@ -1,7 +1,7 @@
 // Runs one call of a model (a function passed to `Backend.map()`) on a worker. `callModel` fetches the
 // broadcast values first, and preserves the class of a thrown error. Workers import this module directly,
 // so that they do not load the rest of the package.
-import { getTaskContext, type TaskContext } from "@acme/client/task-context";
+import { getTaskContext, type TaskContext } from "@acme/calls/task-context";
 import { isAcmeError } from "@acme/protocol";
 import { decodeValue, encodeValue } from "@acme/serialize";
 import { dropDeletedValues, ensureFetched } from "./broadcast-value.js";

@@ -1,15 +1,15 @@
 // Decides where an inference program runs: as the ranks of an MPI launcher, on the cluster of a client, or
 // on this machine. The program is the same everywhere.
 import { availableParallelism } from "node:os";
+import { LocalCluster } from "@acme/cluster";
+import { loadConfig } from "@acme/config";
 import {
   Client,
   type ClusterHandle,
   clientOfTask,
   clusterOfStarter,
   currentClient,
-  LocalCluster,
-} from "@acme/client";
-import { loadConfig } from "@acme/config";
+} from "@acme/futures";
 import { type Launcher, MPICluster } from "@acme/mpi";
 import {
   ArgumentError,

@@ -94,9 +94,9 @@ static void start(void);
 // Each part uses only those before it.
 #include "wrapping.h"
 #include "records.h"
-#include "host-paths.h"
+#include "containers/host-paths.h"
 #include "trail.h"
-#include "mount-table.h"
+#include "containers/mount-table.h"
 #include "python-imports.h"
 #include "path-tests.h"
 #include "links.h"
@@ -110,9 +110,9 @@ static void start(void);
 #include "srun.h"
 #include "modules.h"
 #include "spawn-actions.h"
-#include "container-options.h"
-#include "engine-start.h"
-#include "container-start.h"
+#include "containers/container-options.h"
+#include "containers/engine-start.h"
+#include "containers/container-start.h"
 #include "executing.h"
 
 static void stop_recording(const char *reason) {

@@ -1,4 +1,6 @@
 // Runs calls of JavaScript functions, Python functions and programs on a worker.
+
+export { scriptSearchLimits } from "@acme/changes/records";
 export type { CallShare } from "./call-variables.js";
 export { runAttachedProgram } from "./command/attached-program.js";
 export type { BatchScript, ScriptFiles, ScriptJobShape } from "./command/batch-script.js";
@@ -61,7 +63,6 @@ export {
 } from "./limits.js";
 export type { CallJob, SentCalls } from "./map/call-job.js";
 export { awaitResult } from "./map/call-once.js";
-export { commandLine, filesNamedBy, pathsIn } from "./map/call-paths.js";
 export {
   type CallLocation,
   type CallsReport,
@@ -70,30 +71,15 @@ export {
   reportIn,
 } from "./map/calls-report.js";
 export { type ContextRules, CurrentCall } from "./map/current-call.js";
-export { ScriptWatch, type SubmittedScripts } from "./map/edited-scripts.js";
 export type { SentProgram } from "./map/enter-program.js";
-export { hashFile } from "./map/hash-file.js";
-export { linesOfKilledCalls } from "./map/killed-calls.js";
 export { returnResults } from "./map/make-calls.js";
 export { missedUsageIn } from "./map/missed-usage.js";
-export type { WatchRules } from "./map/session-watch.js";
 export { setUpExecutor } from "./map/set-up-executor.js";
 export { type SpareSpec, startSparePython } from "./map/spare-python.js";
 export { isProgramsVariable } from "./map/variable-changes.js";
 export { type FolderSign, type FolderView, viewFolder, writeResults } from "./map/write-results.js";
-export { currentValue, machineId } from "./observe/current-state.js";
 export { observationOff } from "./observe/observed-start.js";
 export { compilePortableLibrary, observerLibrary } from "./observe/observer-library.js";
-export {
-  findProgram,
-  isPythonPackage,
-  pythonFilesHash,
-  readStart,
-  softwareVersion,
-  tooManyFiles,
-} from "./observe/software.js";
-export { UserFiles } from "./observe/user-files.js";
-export { containerVariables, isUsersVariable, variableState } from "./observe/variables.js";
 export { callAttachedPython } from "./python/attached-python.js";
 export { provideLineHub } from "./python/line-hubs.js";
 export type { PythonResult } from "./python/python-result.js";
@@ -106,3 +92,8 @@ export {
   startsFolder,
 } from "./starts/start-files.js";
 export { getTaskContext, programContext, type TaskContext } from "./task-context.js";
+export { commandLine, filesNamedBy, pathsIn } from "./watch/call-paths.js";
+export { ScriptWatch, type SubmittedScripts } from "./watch/edited-scripts.js";
+export { hashFile } from "./watch/hash-file.js";
+export { linesOfKilledCalls } from "./watch/killed-calls.js";
+export type { WatchRules } from "./watch/session-watch.js";

@@ -45,12 +45,8 @@ export const pythonProcessLimits = Object.freeze({
   knownMaps: 64,
   /** How long a kept process waits for the next map. */
   keptMs: 300_000,
-  /**
-   * Such a process is replaced if it still uses this fraction of the memory allowed per call, or if it has
-   * read this many files, each of which must be checked before a map.
-   */
+  /** Such a process is replaced if it still uses this fraction of the memory allowed per call. */
   keptShare: 0.5,
-  keptFiles: 10_000,
   /**
    * The minimum growth since its first call before a process may be replaced, as a fraction of the memory
    * allowed per call.
@@ -64,16 +60,8 @@ export const pythonProcessLimits = Object.freeze({
   comparedDraws: 1_000,
 });
 
-/** Limits for finding and watching the scripts that a program consists of. */
+/** Limits for watching the scripts that a program consists of. */
 export const scriptLimits = Object.freeze({
-  /** Maximum number of scripts tracked for one command. Each call checks all of them. */
-  followedFiles: 1_000,
-  /** Maximum number of folders in which their words are looked up. */
-  followedFolders: 1_000,
-  /** A larger script is watched, but not searched for the names of others. */
-  readBytes: 2 * 2 ** 20,
-  /** Bytes read to find a file's interpreter. */
-  firstLineBytes: 256,
   /** How long calls wait for an edit of a script to be undone before the run stops. */
   waitMs: 10 * 60_000,
   /** How often a run or a waiting call checks the scripts. */
@@ -102,31 +90,12 @@ export const observerLimits = Object.freeze({
   sharedEntries: 32,
   /** How many files that were opened for update are checked again after each call of their process. */
   openFiles: 32,
-  /** How many links are followed in one path, as in Linux. */
-  linksPerPath: 40,
-  /** How much of an installed program is hashed. */
-  programBytes: 2 ** 20,
-  /** A Python package is compared by its sources, where its version says too little, up to this many files. */
-  packageFiles: 100,
-  /** The largest script of a child process that is searched for the names of variables. */
-  scriptBytes: 2 ** 20,
   /** For how many sessions a thread remembers what it has recorded. */
   cachedSessions: 8,
-  /** How many folders and programs have their classification cached. */
-  cachedFolders: 10_000,
+  /** How many programs have their classification cached. */
   cachedPrograms: 1_000,
   /** Record files that a killed worker has left are deleted after this long. */
   abandonedMs: 24 * 60 * 60_000,
-});
-
-/** Limits for telling the versions of a container's image apart. */
-export const imageLimits = Object.freeze({
-  /** An image up to this size is compared by its content. */
-  hashedBytes: 16 * 2 ** 20,
-  /** How much of a larger file is read for the header and the table of contents of a SIF file. */
-  headerBytes: 64 * 2 ** 10,
-  /** How long Docker or Podman may take to name an image's id. */
-  engineMs: 30_000,
 });
 
 /** Limits for noticing that calls disturb each other through files. */

@@ -8,12 +8,16 @@ import { Timer } from "@acme/runtime";
 import { type Address, formatAddress, parseAddress, resolveHost } from "./address.js";
 import { ConnectError, HandshakeError } from "./errors.js";
 import { performHandshake } from "./handshake.js";
-import { connectInproc } from "./inproc.js";
 import { commLimits } from "./limits.js";
 import { MessageConnection } from "./message-connection.js";
-import { connectSocket } from "./outgoing-socket.js";
-import { checkSecurity, isEncrypted } from "./security.js";
-import { explainDisconnect, explainInvalidCertificate, tlsFailure } from "./tls-errors.js";
+import { connectInproc } from "./transports/inproc.js";
+import { connectSocket } from "./transports/outgoing-socket.js";
+import { checkSecurity, isEncrypted } from "./transports/security.js";
+import {
+  explainDisconnect,
+  explainInvalidCertificate,
+  tlsFailure,
+} from "./transports/tls-errors.js";
 import type { Connection, ConnectOptions, Security, Transport } from "./types.js";
 
 /** The backoff between attempts follows Dask's, with jitter. */
@@ -192,7 +196,7 @@ async function openTransport(
   const isSocket = address.scheme === "tcp" || address.scheme === "tls";
   if (isSocket) return connectSocket(address, options, signal);
   // Loaded only when needed: few connections are websockets.
-  const { connectWebSocket } = await import("./ws-transport.js");
+  const { connectWebSocket } = await import("./transports/ws-transport.js");
   return connectWebSocket(address, options, signal);
 }
 

@@ -11,7 +11,6 @@ export {
 } from "./address.js";
 export { connect } from "./connect.js";
 export { limitRate, logComm, type RateOptions } from "./connection-log.js";
-export { errorReply, rpcErrorOf } from "./error-reply.js";
 export {
   AddressError,
   ConnectError,
@@ -34,9 +33,10 @@ export {
   interfaceAddress,
   outwardAddress,
 } from "./local-address.js";
-export { ParkedReplies, type ParkedReply, RequestRefusedError } from "./parked-replies.js";
-export { RpcPool, type RpcPoolOptions, type RpcRequest } from "./rpc-pool.js";
-export { type ServeEnd, serve } from "./rpc-server.js";
+export { errorReply, rpcErrorOf } from "./rpc/error-reply.js";
+export { ParkedReplies, type ParkedReply, RequestRefusedError } from "./rpc/parked-replies.js";
+export { RpcPool, type RpcPoolOptions, type RpcRequest } from "./rpc/rpc-pool.js";
+export { type ServeEnd, serve } from "./rpc/rpc-server.js";
 export type {
   CallOptions,
   RpcContext,
@@ -44,10 +44,14 @@ export type {
   RpcHandlers,
   RpcReply,
   ServeOptions,
-} from "./rpc-types.js";
-export { plaintextWarning } from "./security.js";
-export { readSecurity, type SecurityFiles, SecurityFilesError } from "./security-files.js";
+} from "./rpc/rpc-types.js";
 export { Stream, type StreamOptions } from "./stream.js";
+export { plaintextWarning } from "./transports/security.js";
+export {
+  readSecurity,
+  type SecurityFiles,
+  SecurityFilesError,
+} from "./transports/security-files.js";
 export { TurnLoop, type TurnLoopOptions, type Wakeable } from "./turn-loop.js";
 export type {
   Allocate,

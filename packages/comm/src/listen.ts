@@ -4,11 +4,11 @@
 import { parseAddress } from "./address.js";
 import { ListenError } from "./errors.js";
 import { performHandshake } from "./handshake.js";
-import { listenInproc, stopInproc } from "./inproc.js";
 import { commLimits } from "./limits.js";
-import { listenServer } from "./listening-socket.js";
 import { MessageConnection } from "./message-connection.js";
-import { checkSecurity } from "./security.js";
+import { listenInproc, stopInproc } from "./transports/inproc.js";
+import { listenServer } from "./transports/listening-socket.js";
+import { checkSecurity } from "./transports/security.js";
 import type { Listener, ListenOptions, Transport } from "./types.js";
 
 /**

@@ -7,8 +7,8 @@ import { Serialized, type WireMap } from "@acme/protocol";
 import { expect, it, onTestFinished } from "vitest";
 import { makeSecurity } from "./fixtures/certificates.js";
 import { listen } from "./listen.js";
-import { RpcPool } from "./rpc-pool.js";
-import { serve } from "./rpc-server.js";
+import { RpcPool } from "./rpc/rpc-pool.js";
+import { serve } from "./rpc/rpc-server.js";
 
 const MiB = 2 ** 20;
 const stallMs = 3_000;

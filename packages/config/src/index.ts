@@ -1,5 +1,6 @@
 // The public API of this package: settings, units, and reading text files and values.
 
+export { formatBytes } from "@acme/runtime";
 export { type UnknownOption, unknownOption } from "@acme/runtime/text";
 export { Config } from "./config.js";
 export {
@@ -31,7 +32,6 @@ export {
   type TextValue,
 } from "./text-values.js";
 export {
-  formatBytes,
   formatDuration,
   formatStamp,
   type ParseBytesOptions,

@@ -1,14 +1,10 @@
 // Units against dask's own tables (its test_parse_bytes, test_parse_timedelta, format_bytes and
 // format_time), and the clock times that dask lacks.
+
+import { formatBytes } from "@acme/runtime";
 import { describe, expect, it } from "vitest";
 import { ConfigError } from "./errors.js";
-import {
-  formatBytes,
-  formatDuration,
-  parseBytes,
-  parseDurationMs,
-  parseExactNumber,
-} from "./units.js";
+import { formatDuration, parseBytes, parseDurationMs, parseExactNumber } from "./units.js";
 
 describe("parseBytes", () => {
   it.each([

@@ -1,5 +1,26 @@
 // Public API of this package; nothing else is reachable from outside.
 
+export { type ConvertOptions, convert } from "./arrays/convert.js";
+export {
+  type Dtype,
+  type NDArray,
+  type NumericDtype,
+  parseDtype,
+  type TypedArray,
+  textWidth,
+} from "./arrays/dtype.js";
+export {
+  type ArrayInput,
+  type AsArrayOptions,
+  asArray,
+  type NDArrayLike,
+  type Nested,
+} from "./arrays/ndarray.js";
+export { isStorableText } from "./encode/elements.js";
+export { missingElement } from "./encode/encode-datasets.js";
+export { encodeFile, FileDraft, Stencil } from "./encode/encode-file.js";
+export { type ErrorFields, Hdf5Error, type Hdf5ErrorCode } from "./errors.js";
+export { RANK_MAX, SHARED_MIN_BYTES, VIRTUAL_SOURCES_SAFE_MAX } from "./limits.js";
 /**
  * A small HDF5 writer: datasets, groups, links, virtual datasets, durable publication.
  *
@@ -28,22 +49,21 @@
  * }));
  * console.log(bytes, crc32);
  */
-export { joinBlocks } from "./block-copies.js";
-export { type ConvertOptions, convert } from "./convert.js";
+export { joinBlocks } from "./publish/block-copies.js";
+export { type FileRange, readInto } from "./publish/file-range.js";
+export { syncFolder } from "./publish/file-steps.js";
+export { PartialFile } from "./publish/partial-file.js";
+export { PublishBatch, type PublishBatchOptions } from "./publish/publish-batch.js";
 export {
-  type Dtype,
-  type NDArray,
-  type NumericDtype,
-  parseDtype,
-  type TypedArray,
-  textWidth,
-} from "./dtype.js";
-export { isStorableText } from "./elements.js";
-export { missingElement } from "./encode-datasets.js";
-export { encodeFile, FileDraft, Stencil } from "./encode-file.js";
-export { type ErrorFields, Hdf5Error, type Hdf5ErrorCode } from "./errors.js";
-export { type FileRange, readInto } from "./file-range.js";
-export { syncFolder } from "./file-steps.js";
+  type PublishedFile,
+  type PublishOptions,
+  publishBytes,
+  publishFile,
+  writeFile,
+} from "./publish/publish-file.js";
+export { isTemporaryName, temporaryStem } from "./publish/temporary-files.js";
+export { writeError } from "./publish/write-errors.js";
+export { type HeldLayout, heldLayout, type PartHolder } from "./publish/write-with-holder.js";
 export {
   type DatasetSummary,
   type EmbeddedFile,
@@ -52,27 +72,9 @@ export {
   indexGroups,
   inspectFile,
   isCompleteFile,
-} from "./inspect-file.js";
-export { RANK_MAX, SHARED_MIN_BYTES, VIRTUAL_SOURCES_SAFE_MAX } from "./limits.js";
-export {
-  type ArrayInput,
-  type AsArrayOptions,
-  asArray,
-  type NDArrayLike,
-  type Nested,
-} from "./ndarray.js";
-export { PartialFile } from "./partial-file.js";
-export { PublishBatch, type PublishBatchOptions } from "./publish-batch.js";
-export {
-  type PublishedFile,
-  type PublishOptions,
-  publishBytes,
-  publishFile,
-  writeFile,
-} from "./publish-file.js";
-export { arrayOfBytes, copyDataset, readDataset } from "./read-dataset.js";
-export { SmallFiles } from "./small-files.js";
-export { isTemporaryName, temporaryStem } from "./temporary-files.js";
+} from "./read/inspect-file.js";
+export { arrayOfBytes, copyDataset, readDataset } from "./read/read-dataset.js";
+export { SmallFiles } from "./read/small-files.js";
 export {
   type Attributes,
   type DatasetNode,
@@ -104,5 +106,3 @@ export {
   virtualDataset,
   type WrittenNode,
 } from "./tree.js";
-export { writeError } from "./write-errors.js";
-export { type HeldLayout, heldLayout, type PartHolder } from "./write-with-holder.js";

@@ -1,9 +1,9 @@
 // Describes the contents of an HDF5 file as a tree of plain objects, which `publishFile` or `encodeFile` then
 // writes. The node types and options come first. Their constructors follow: start with `file`, `group` and
 // `dataset`.
-import type { NDArray, TypedArray } from "./dtype.js";
-import type { FileRange } from "./file-range.js";
-import { type ArrayInput, asArray } from "./ndarray.js";
+import type { NDArray, TypedArray } from "./arrays/dtype.js";
+import { type ArrayInput, asArray } from "./arrays/ndarray.js";
+import type { FileRange } from "./publish/file-range.js";
 
 /** Attributes by name. Strings become UTF-8 text, numbers float64; use {@link asArray} for more. */
 export type Attributes = Readonly<Record<string, ArrayInput | NDArray>>;

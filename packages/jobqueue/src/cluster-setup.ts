@@ -1,8 +1,9 @@
 // Defines `ClusterSetup`, the parts from which a job-queue cluster is constructed: its driver, job script,
 // scheduler, directory and so on. Starting a cluster and attaching to one both produce it. `DetachedSetup` adds the
 // parts for a detached run, a map that a coordinator process continues without the user's process.
-import type { RunProcess } from "@acme/client";
+
 import type { Security } from "@acme/comm";
+import type { RunProcess } from "@acme/futures";
 import type { JobQueueOptions } from "./cluster-options.js";
 import type { Submission } from "./core/index.js";
 import type { Takeover } from "./detached/found-jobs.js";

@@ -1,6 +1,6 @@
 // The public API of this package: clusters whose workers are batch jobs. Importing it also registers the
 // providers through which maps detect batch systems automatically.
-import { registerClusterProvider } from "@acme/client";
+import { registerClusterProvider } from "@acme/futures";
 import { allocationProvider } from "./allocation/allocation-provider.js";
 import { continueCluster, type DetachableSystem, isRecorded } from "./detached/kept-cluster.js";
 import { BatchRunJobs } from "./detached/run-jobs.js";
@@ -24,7 +24,7 @@ export {
 export type { Adaptive, AdaptOptions, JobQueueOptions, ScaleTarget } from "./cluster-options.js";
 
 export type { JobReport } from "./core/index.js";
-export { explainPermanentReason } from "./drivers/squeue.js";
+export { explainPermanentReason } from "./drivers/slurm/squeue.js";
 export {
   AllocationError,
   BatchOutputError,

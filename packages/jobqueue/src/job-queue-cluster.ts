@@ -3,9 +3,9 @@
 // user's process; its coordinator is the process that currently drives it.
 
 import { EventEmitter } from "node:events";
-import type { BatchJobs } from "@acme/client";
 import { type Cluster, displayAs } from "@acme/cluster";
 import type { Security } from "@acme/comm";
+import type { BatchJobs } from "@acme/futures";
 import { checkOptions, isAcmeError } from "@acme/protocol";
 import { standardError, Timer } from "@acme/runtime";
 import { cleanUpSync } from "@acme/runtime/files";

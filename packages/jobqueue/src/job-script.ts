@@ -5,7 +5,7 @@ import { withoutArrayVariables } from "./array-variables.js";
 import type { JobQueueOptions } from "./cluster-options.js";
 import { launcherCommand } from "./detached/detached-setup.js";
 import type { BatchDriver } from "./drivers/driver.js";
-import { withoutStartConditions } from "./drivers/start-conditions.js";
+import { withoutStartConditions } from "./drivers/slurm/start-conditions.js";
 import type { ResolvedJob } from "./options/job-options.js";
 import { prologueFailuresPath, watchedPrologue } from "./prologue.js";
 import { StartGate } from "./start-gate.js";

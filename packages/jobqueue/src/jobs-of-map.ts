@@ -1,7 +1,7 @@
 // A map may start its own cluster of batch jobs, and controls it through `MapBatchJobs`. That class releases idle
 // jobs or keeps them for the next map, and reports the jobs' times and a failure to start. When a worker is lost,
 // `endOf` finds out whether its job was killed for exceeding its memory or time limit.
-import type { BatchJobs, JobEnd, ProvideOptions } from "@acme/client";
+import type { BatchJobs, JobEnd, ProvideOptions } from "@acme/futures";
 import { type Deferred, deferred } from "@acme/runtime";
 import type { AdaptOptions } from "./cluster-options.js";
 import type { ClusterSetup } from "./cluster-setup.js";

@@ -1,6 +1,6 @@
 // What a queue holds of ours, and how many lines that takes.
 import { expect, it } from "vitest";
-import { parseSqueueText } from "./drivers/squeue.js";
+import { parseSqueueText } from "./drivers/slurm/squeue.js";
 import { groupJobs, parseScriptHome } from "./queued-jobs.js";
 
 const queue = [

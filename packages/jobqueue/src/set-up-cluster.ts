@@ -4,8 +4,8 @@
 // The scheduler runs in this process, in a job of its own, or already elsewhere. The cluster of a detached
 // run must outlive this process, so it has no watchdog, and only the run's coordinator starts a scheduler.
 import { createRequire } from "node:module";
-import type { RunProcess } from "@acme/client";
 import { loadConfig } from "@acme/config";
+import type { RunProcess } from "@acme/futures";
 import { standardError } from "@acme/runtime";
 import type { JobQueueOptions } from "./cluster-options.js";
 import type { ClusterSetup } from "./cluster-setup.js";

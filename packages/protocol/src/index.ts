@@ -34,13 +34,6 @@ export {
   wrongArgument,
 } from "./errors.js";
 export {
-  FrameParser,
-  type FrameParserOptions,
-  frameHeader,
-  WsFrameAssembler,
-  wsFrameCount,
-} from "./frames.js";
-export {
   type ClientId,
   clientId,
   jobOfWorker,
@@ -129,32 +122,6 @@ export {
   workerToScheduler,
 } from "./messages/streams.js";
 export { type FromTeam, messageFromTeam, messageToTeam, type ToTeam } from "./messages/teams.js";
-export {
-  decodeBytes,
-  decodeNumpy,
-  encodeBytes,
-  encodeNumpy,
-  isNumpy,
-  type NumpyArray,
-  type NumpyData,
-} from "./numpy.js";
-export { type PatchedBytes, patchBytes, patchedBytes } from "./patched-bytes.js";
-export {
-  type CollectionPart,
-  encodePlainError,
-  type Inflate,
-  logicalFrames,
-  type MsgpackPart,
-  openPayload,
-  type PayloadHeader,
-  type PayloadHeaderInit,
-  type PayloadPart,
-  Pickled,
-  plainErrorFields,
-  plainErrorOf,
-  Serialized,
-  type ValuePart,
-} from "./payloads.js";
 export type {
   DependencyRows,
   MaterializedGraph,
@@ -183,17 +150,50 @@ export type {
   VariablesRequest,
 } from "./serve-messages.js";
 export {
+  FrameParser,
+  type FrameParserOptions,
+  frameHeader,
+  WsFrameAssembler,
+  wsFrameCount,
+} from "./wire/frames.js";
+export {
+  decodeBytes,
+  decodeNumpy,
+  encodeBytes,
+  encodeNumpy,
+  isNumpy,
+  type NumpyArray,
+  type NumpyData,
+} from "./wire/numpy.js";
+export { type PatchedBytes, patchBytes, patchedBytes } from "./wire/patched-bytes.js";
+export {
+  type CollectionPart,
+  encodePlainError,
+  type Inflate,
+  logicalFrames,
+  type MsgpackPart,
+  openPayload,
+  type PayloadHeader,
+  type PayloadHeaderInit,
+  type PayloadPart,
+  Pickled,
+  plainErrorFields,
+  plainErrorOf,
+  Serialized,
+  type ValuePart,
+} from "./wire/payloads.js";
+export {
   LongValue,
   type PackedPart,
   plainNumber,
   plainNumbers,
   WholeFloat,
   type WrittenPart,
-} from "./special-values.js";
+} from "./wire/special-values.js";
 export {
   decodeMessage,
   encodeMessage,
   packAhead,
   type WireMap,
   type WireValue,
-} from "./wire-codec.js";
+} from "./wire/wire-codec.js";

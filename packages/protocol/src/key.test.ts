@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { isAcmeError } from "./errors.js";
 import { ownKey, type TaskKey, taskKey, type WireKey, wireKey } from "./key.js";
 import { keyDepthMax } from "./limits.js";
-import { decodeMessage, encodeMessage } from "./wire-codec.js";
+import { decodeMessage, encodeMessage } from "./wire/wire-codec.js";
 
 const { key } = fc.letrec<{ key: WireKey }>((tie) => ({
   key: fc.oneof(

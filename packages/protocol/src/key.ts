@@ -3,7 +3,7 @@
 // True). `keySplit`, at the end, implements `dask.utils.key_split`.
 import { assert, LimitError, WireFormatError } from "./errors.js";
 import { keyDepthMax } from "./limits.js";
-import { WholeFloat } from "./special-values.js";
+import { WholeFloat } from "./wire/special-values.js";
 
 declare const keyBrand: unique symbol;
 

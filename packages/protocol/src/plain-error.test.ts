@@ -7,8 +7,8 @@ import {
   plainErrorFields,
   plainErrorOf,
   Serialized,
-} from "./payloads.js";
-import { decodeMessage, encodeMessage } from "./wire-codec.js";
+} from "./wire/payloads.js";
+import { decodeMessage, encodeMessage } from "./wire/wire-codec.js";
 
 const sent = (payload: Serialized): Serialized =>
   (decodeMessage(encodeMessage([payload])) as Serialized[])[0] as Serialized;

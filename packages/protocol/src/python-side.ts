@@ -1,7 +1,7 @@
 // Types of the data that the scheduler exchanges with Python: materialized graphs, shuffles, and values
 // extracted from clients' pickles. The `python` package produces these values.
 import type { TaskKey, WireKey } from "./key.js";
-import type { Pickled } from "./payloads.js";
+import type { Pickled } from "./wire/payloads.js";
 
 /** The tasks of a materialized Dask graph, in columns. */
 export interface MaterializedGraph {

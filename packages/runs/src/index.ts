@@ -1,6 +1,7 @@
 // The main entry point, through which the client reads and writes run folders. Workers import the smaller
 // `write.ts`.
 
+export { rerunLimits } from "@acme/changes";
 export {
   beginContainer,
   type ContainerFields,
@@ -18,85 +19,6 @@ export { EarlyFields } from "./container/field-collector.js";
 export { ownName } from "./container/fields.js";
 export { refersToFiles } from "./container/held-results.js";
 export { readFields, tryAsArray } from "./container/object-files.js";
-export { changedCode, type ModuleOutline } from "./core/code-meaning.js";
-export {
-  type Acceptance,
-  contextNames,
-  credentialState,
-  type Dependency,
-  type FileGroup,
-  folderListing,
-  isFileDependency,
-  isListedAtStart,
-  isRead,
-  ownImage,
-  privateStateMark,
-  type RevisionRecord,
-  type Today,
-  type ValueDependency,
-  variablesName,
-} from "./core/dependency.js";
-export {
-  type Basis,
-  type CallArguments,
-  concerns,
-  type Edits,
-  type EntryEdit,
-  isSameCode,
-  withStates,
-} from "./core/edits.js";
-export { changedEntries, wholeUse, withSameChanges } from "./core/entry-changes.js";
-export {
-  absentFile,
-  type FileStamp,
-  type FileVersion,
-  hasHash,
-  hasSameContent,
-  hasSameSizeAndTime,
-  isAbsent,
-} from "./core/file-versions.js";
-export { configOwners, type FlowFacts, findLookups, type Lookup } from "./core/lookups.js";
-export {
-  type CallList,
-  type MatchedCalls,
-  matchCalls,
-  otherTaskId,
-  taskIdAt,
-} from "./core/match-calls.js";
-export { Observations } from "./core/observations.js";
-export { type ObservedLine, type Output, wholeRun } from "./core/observed-lines.js";
-export { countsUnder, plan } from "./core/plan.js";
-export {
-  callsFor,
-  countCalls,
-  firstOf,
-  numberedCalls,
-  planText,
-  reasonTexts,
-} from "./core/plan-text.js";
-export type {
-  ArrayFacts,
-  CallNamer,
-  CallsByReason,
-  DesiredState,
-  Evidence,
-  Plan,
-  ResultInfo,
-} from "./core/plan-types.js";
-export type { Pointers } from "./core/pointers.js";
-export { computedUnder } from "./core/restorable.js";
-export { parseRead } from "./core/run-reads.js";
-export { closeSnapshot, type Listing, snapshotBefore, snapshotOf } from "./core/snapshots.js";
-export {
-  type CallChange,
-  foldersAbove,
-  inputsIn,
-  listsIn,
-  moreSevere,
-  outputFolders,
-  resultReadsIn,
-  writerOf,
-} from "./core/stage-links.js";
 export {
   NoResultError,
   NoRunError,
@@ -109,7 +31,6 @@ export {
   RunInUseError,
   SerializedFileError,
 } from "./errors.js";
-export { filesInFolder, folderNames, stampFrom, stampOf, statOf } from "./files/file-stamp.js";
 export { frameParts, readFrames, writeFrames } from "./files/frame-files.js";
 export { activeReadListener, listenToReads } from "./files/read-listener.js";
 export {
@@ -150,10 +71,28 @@ export {
 export { jsonText } from "./inputs/json-text.js";
 export { decodeLabel } from "./inputs/labels.js";
 export { pythonText, pythonValueText } from "./inputs/python-text.js";
-export { packLimits, recordLimits, rerunLimits, resultLimits } from "./limits.js";
+export { packLimits, recordLimits, resultLimits } from "./limits.js";
 export { runSeedOf } from "./records/call-seed.js";
-export type { CodeRecord } from "./records/code-records.js";
-export { FileRecord, noFormerScripts, type WatchedFiles } from "./records/file-record.js";
+export type { CodeRecord } from "./records/dependencies/code-records.js";
+export {
+  FileRecord,
+  noFormerScripts,
+  type WatchedFiles,
+} from "./records/dependencies/file-record.js";
+export { mergeObservations, readObservations } from "./records/dependencies/observed-journal.js";
+export {
+  type Answer,
+  callsOfStop,
+  readStops,
+  type Stop,
+  writeStops,
+} from "./records/dependencies/stops.js";
+export {
+  readSource,
+  type Source,
+  storedSource,
+  storeSources,
+} from "./records/dependencies/stored-sources.js";
 export {
   findRun,
   folderOf,
@@ -184,7 +123,6 @@ export {
   rulesAsBegun,
   unstoredFlags,
 } from "./records/migrations/schemas.js";
-export { mergeObservations, readObservations } from "./records/observed-journal.js";
 export { isTokenName } from "./records/owner-files.js";
 export { isOtherUsers, privateFile } from "./records/private-files.js";
 export { isPrivateOption, publicCommand } from "./records/private-values.js";
@@ -247,13 +185,6 @@ export {
 } from "./records/run-paths.js";
 export { isLink, refuseLinks } from "./records/run-trust.js";
 export {
-  type Answer,
-  callsOfStop,
-  readStops,
-  type Stop,
-  writeStops,
-} from "./records/stops.js";
-export {
   type EncodedInputs,
   encodeInputs,
   givenArguments,
@@ -263,7 +194,6 @@ export {
   recordColumns,
   refOf,
 } from "./records/stored-inputs.js";
-export { readSource, type Source, storedSource, storeSources } from "./records/stored-sources.js";
 export {
   appendSubmitted,
   countSubmitted,
@@ -273,7 +203,6 @@ export {
 } from "./records/submitted-calls.js";
 export { type CallUsage, type MeasuredCall, UsageColumns } from "./records/usage-columns.js";
 export { CallKills } from "./state/call-kills.js";
-export { FileSurvey, type HashFiles } from "./state/file-survey.js";
 export { ResultListing } from "./state/result-listing.js";
 export { type CallState, callsIn, RunState, type StoredResult } from "./state/run-state.js";
 export {
@@ -284,14 +213,14 @@ export {
 } from "./table/call-columns.js";
 export { logReader } from "./table/call-logs.js";
 export { columnNames } from "./table/column-names.js";
-export { FrameColumns } from "./table/frame-columns.js";
+export { FrameColumns } from "./table/frames/frame-columns.js";
+export { isUnreadFrame } from "./table/frames/long-table.js";
+export type { FrameVector, ResultFrame } from "./table/frames/result-frames.js";
 export { createInputFields } from "./table/input-columns.js";
-export { isUnreadFrame } from "./table/long-table.js";
 export { type OpenTable, openTable } from "./table/open-table.js";
 export { PythonValues, type ResultForPython } from "./table/python-values.js";
 export { type ReadResultsOptions, type RunResults, readResults } from "./table/read-results.js";
 export { readSerialized } from "./table/read-serialized.js";
-export type { FrameVector, ResultFrame } from "./table/result-frames.js";
 export {
   type NumericArray,
   objectParts,

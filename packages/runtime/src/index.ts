@@ -8,7 +8,6 @@ export {
   setProgramArguments,
 } from "./command-line.js";
 export { type Deferred, deferred } from "./deferred.js";
-export { gpuVariableNames, gpuVariables, listedGpus } from "./gpu-variables.js";
 export {
   describeInherited,
   inheritedVariable,
@@ -16,17 +15,24 @@ export {
   withInherited,
 } from "./inherited-variables.js";
 export { commandText, setTypedFolder, typedFolder, wheelInterpreter } from "./installation.js";
-export { copyInKernel } from "./kernel-copy.js";
 export { type Logger, type LogRecord, lazyLogger, processLogger, recordLogger } from "./logger.js";
 export { leaveLostFolder } from "./lost-folder.js";
-export { FreeMemory, machineMemoryBytes } from "./machine-memory.js";
-export { isUnderNohup } from "./nohup.js";
+export { gpuVariableNames, gpuVariables, listedGpus } from "./machine/gpu-variables.js";
+export { copyInKernel } from "./machine/kernel-copy.js";
+export { FreeMemory, machineMemoryBytes } from "./machine/machine-memory.js";
+export { isUnderNohup } from "./machine/nohup.js";
+export {
+  childrenOf,
+  type DescendantMemory,
+  familyMemory,
+  ProcessTree,
+} from "./machine/process-tree.js";
+export { processExists, processStat, signalGroup } from "./machine/processes.js";
+export { systemTimeZone, timeZoneName } from "./machine/time-zone.js";
 export { onAbort } from "./on-abort.js";
-export { childrenOf, type DescendantMemory, familyMemory, ProcessTree } from "./process-tree.js";
-export { processExists, processStat, signalGroup } from "./processes.js";
 export { sharedQuery, withSharedQueries } from "./shared-queries.js";
 export { SharedThread } from "./shared-thread.js";
 export { standardError } from "./standard-error.js";
 export { terminalLines } from "./terminal-lines.js";
-export { systemTimeZone, timeZoneName } from "./time-zone.js";
+export { formatBytes } from "./text/format.js";
 export { Timer, timerMsMax } from "./timer.js";

@@ -11,7 +11,7 @@ import { dashboardLink, sshTunnelCommand } from "@acme/credentials/dashboard-lin
 import { AcmeError, release, UsageError, valueOfFlag } from "@acme/protocol";
 import { commandText } from "@acme/runtime";
 import { Command, Option } from "commander";
-import { type HttpAddress, parseHttpAddress } from "./shell/http-door.js";
+import { type HttpAddress, parseHttpAddress } from "./shell/http/http-door.js";
 import type { SchedulerServerOptions } from "./shell/scheduler-server.js";
 
 export interface Flags extends SecurityFiles {

@@ -34,7 +34,7 @@ import {
   type TerminationSignal,
   terminationSignals,
 } from "./life.js";
-import { parseHttpAddress } from "./shell/http-door.js";
+import { parseHttpAddress } from "./shell/http/http-door.js";
 import { hostScheduler } from "./shell/scheduler-host.js";
 import type { SchedulerServer } from "./shell/scheduler-server.js";
 

@@ -439,7 +439,7 @@ class OtherOrigins(InFolder):
                 assert_array_equal(values.squeeze(), [10, 20, last])
 
     def test_the_stacked_results_of_an_earlier_release(self):
-        stored = REPOSITORY / "packages/client/src/parallel-map/fixtures/earlier-runs.json"
+        stored = REPOSITORY / "packages/map/src/fixtures/earlier-runs.json"
         for path, content in json.loads(stored.read_text()).items():
             pathlib.Path("three", path).parent.mkdir(parents=True, exist_ok=True)
             pathlib.Path("three", path).write_bytes(zlib.decompress(base64.b64decode(content), -15))

@@ -3,7 +3,7 @@
 //
 // Example: indices 1 to 4 have failed, and the command has `--array=1`. The run keeps all four as its inputs. A
 // plain command computes all four, three of them as earlier ones. With `--only` it leaves those three out.
-import type { UpdatePlan } from "@acme/client";
+import type { UpdatePlan } from "@acme/map";
 import { orElse } from "@acme/runtime/values";
 import { MapUsageError } from "../errors.js";
 import { parseArray } from "./directive-values.js";

@@ -12,6 +12,7 @@
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { loadConfig } from "@acme/config";
 import {
   isJobReused,
   ParallelMap,
@@ -19,8 +20,7 @@ import {
   submissionOutcome,
   submitAfterRun,
   type WaitingSubmission,
-} from "@acme/client";
-import { loadConfig } from "@acme/config";
+} from "@acme/map";
 import { shellQuote } from "@acme/runtime/text";
 import { OutcomeJobError } from "../errors.js";
 import { sbatchLimits } from "../limits.js";

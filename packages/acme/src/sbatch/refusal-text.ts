@@ -1,6 +1,6 @@
 // Explains why `acme sbatch` refuses to repeat a run with outdated results, with the advice that fits the change.
 // `refusalText` is for results that are certainly outdated, and `doubtText` for those that only may be.
-import type { UpdatePlan } from "@acme/client";
+import type { UpdatePlan } from "@acme/map";
 import { indicesName } from "@acme/runtime/text";
 import { sbatchLimits } from "../limits.js";
 import type { IndexState } from "./index-plan.js";

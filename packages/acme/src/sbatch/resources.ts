@@ -2,7 +2,8 @@
 // `localOptions` for `--local`. Both use `callSize`, the CPUs, memory and time that one call needs.
 // `rejectUnsupportedDirectives` refuses the options that acme cannot honour.
 import { availableParallelism } from "node:os";
-import { type DetachOptions, mapLimits } from "@acme/client";
+import { workerOverheadBytes } from "@acme/futures";
+import type { DetachOptions } from "@acme/map";
 import { machineMemoryBytes } from "@acme/runtime";
 import { formatWalltime } from "@acme/runtime/text";
 import { MapUsageError } from "../errors.js";
@@ -101,7 +102,7 @@ export function slurmOptions(directives: Directives): DetachOptions {
 export function localOptions(directives: Directives): DetachOptions {
   const { cpus, tasks, memoryMib = 0 } = callSize(directives);
   const cpusPerCall = Math.min(cpus * tasks, availableParallelism());
-  const workersByMemory = machineMemoryBytes() / (memoryMib * 2 ** 20 + mapLimits.workerBytes);
+  const workersByMemory = machineMemoryBytes() / (memoryMib * 2 ** 20 + workerOverheadBytes);
   const maxWorkers = Math.floor(Math.min(availableParallelism() / cpusPerCall, workersByMemory));
   const nWorkers = usesGpus(directives) ? 1 : Math.max(1, maxWorkers);
   return { local: true, cpusPerCall, nWorkers, parallelism: nWorkers };

@@ -1,6 +1,6 @@
 // Finds the run folder of a batch script, so that commands can take the script's name in its place.
 import { basename, join, resolve } from "node:path";
-import { firstCommand } from "@acme/client";
+import { firstCommand } from "@acme/map";
 import { commandText } from "@acme/runtime";
 import { namesIn, statNow } from "@acme/runtime/files";
 import { shellQuote } from "@acme/runtime/text";

@@ -6,10 +6,10 @@ import { randomInt } from "node:crypto";
 import { basename, join, resolve } from "node:path";
 import { json } from "node:stream/consumers";
 import { promisify } from "node:util";
+import type { BatchScript } from "@acme/calls";
 import {
   AmbiguityError,
   acceptsWaitingSubmissions,
-  type BatchScript,
   batchCommand,
   type DetachOptions,
   each,
@@ -19,11 +19,11 @@ import {
   type UpdatePlan,
   type WaitingSubmission,
   waitForRun,
-} from "@acme/client";
+} from "@acme/map";
 import { indicesName } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { MapUsageError, ScriptChangedError } from "../errors.js";
-import { optionsFromFlags } from "../option-flags.js";
+import { optionsFromFlags } from "../map/option-flags.js";
 import { rejectMissingIndices } from "./index-dependency.js";
 import {
   type IndexState,

@@ -4,12 +4,9 @@
 
 import { existsSync } from "node:fs";
 import { relative } from "node:path";
-import {
-  type BatchScript,
-  type DetachOptions,
-  findMaskingCommand,
-  type UpdatePlan,
-} from "@acme/client";
+import type { BatchScript } from "@acme/calls";
+import { findMaskingCommand } from "@acme/changes";
+import type { DetachOptions, UpdatePlan } from "@acme/map";
 import { commandText } from "@acme/runtime";
 import { indicesName, pluralize, shellQuote, spellingFor } from "@acme/runtime/text";
 import { sbatchLimits } from "../limits.js";

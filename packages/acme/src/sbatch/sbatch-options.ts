@@ -1,7 +1,7 @@
 // Defines the command line of `acme sbatch`, on which sbatch's options and ours are mixed before the script.
 import { mapOptions } from "@acme/runtime/text";
 import { Command } from "commander";
-import { addFlags } from "../option-flags.js";
+import { addFlags } from "../map/option-flags.js";
 
 export interface SbatchActions {
   /** @param args - everything after `acme sbatch` */

@@ -1,6 +1,6 @@
 // Parses the command line of `acme sbatch`, on which acme's options and sbatch's are mixed. `splitArguments`
 // separates and validates them, and reads the script that follows them.
-import type { DetachOptions } from "@acme/client";
+import type { DetachOptions } from "@acme/map";
 import { commandText } from "@acme/runtime";
 import { MapUsageError } from "../errors.js";
 import { type Directives, isKnownDirective, parseOption } from "./directives.js";

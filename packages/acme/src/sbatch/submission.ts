@@ -5,15 +5,9 @@ import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { basename, join, resolve } from "node:path";
-import {
-  type BatchScript,
-  identifyScript,
-  mapLimits,
-  readBatchScript,
-  type ScriptText,
-  scriptVariables,
-  variableState,
-} from "@acme/client";
+import type { BatchScript } from "@acme/calls";
+import { type ScriptText, scriptVariables, variableState } from "@acme/changes";
+import { identifyScript, mapLimits, readBatchScript } from "@acme/map";
 import { statNow } from "@acme/runtime/files";
 import { threadVariables } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";

@@ -1,6 +1,6 @@
 // Turns an error into the `error` field of an answer of `acme serve`.
 // Messages use Python's spelling of options.
-import { MapError, type MapFailure } from "@acme/client";
+import { MapError, type MapFailure } from "@acme/map";
 import { isAcmeError } from "@acme/protocol";
 
 export function errorFields(

@@ -8,7 +8,7 @@ import {
   ParallelMap,
   SharedCluster,
   type SubmittedOutcome,
-} from "@acme/client";
+} from "@acme/map";
 import type { ServeRequest } from "@acme/protocol";
 import type { AnswerWriter } from "./answers.js";
 import { callErrorFields, errorFields } from "./error-fields.js";

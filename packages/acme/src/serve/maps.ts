@@ -1,22 +1,20 @@
 // Handles the `acme serve` requests with which Python runs a map (`startMap`), resumes a run (`resumeMap`) or
 // starts workers (`setUpCluster`). Options are those of the JavaScript API, except for a few values that JSON
 // cannot represent.
+
+import { getTunnelHint } from "@acme/credentials/dashboard-link";
+import { Client, chooseProvider, currentClient, localClusterSetup } from "@acme/futures";
+import { bicClusterSetup, esiClusterSetup, slurmClusterSetup } from "@acme/jobqueue";
 import {
-  Client,
   type ComputeMapOptions,
-  chooseProvider,
-  currentClient,
   type DetachOptions,
   describeProgress,
-  localClusterSetup,
   type MapRun,
   OtherUsersRunError,
   type Output,
   ParallelMap,
   workingFolderOf,
-} from "@acme/client";
-import { getTunnelHint } from "@acme/credentials/dashboard-link";
-import { bicClusterSetup, esiClusterSetup, slurmClusterSetup } from "@acme/jobqueue";
+} from "@acme/map";
 import type { PickledMap, ServeEvent, ServeRequest } from "@acme/protocol";
 import { callName, shortenEnd } from "@acme/runtime/text";
 import { commandLimits } from "../limits.js";

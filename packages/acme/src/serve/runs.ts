@@ -8,12 +8,12 @@ import {
   describeRun,
   PythonReader,
   type RunDescription,
-  readResults,
   updateContainer,
   waitForRun,
   writeReport,
-} from "@acme/client";
+} from "@acme/map";
 import type { ServeEvent, ServeRequest } from "@acme/protocol";
+import { readResults } from "@acme/runs";
 import { machineMemoryBytes } from "@acme/runtime";
 import { shortenEnd } from "@acme/runtime/text";
 import { totalBytes } from "@acme/runtime/values";

@@ -3,9 +3,9 @@
 // passes each request to its handler. Messages for people go to stderr.
 
 import { createInterface } from "node:readline";
+import { currentClient } from "@acme/futures";
 import {
   arrangeStep,
-  currentClient,
   endKeptJobs,
   functionTagsIn,
   keepWorkersWarm,
@@ -16,7 +16,7 @@ import {
   undoMoves,
   variablesOfCalls,
   versionOfMap,
-} from "@acme/client";
+} from "@acme/map";
 import {
   ArgumentError,
   type PickledMap,

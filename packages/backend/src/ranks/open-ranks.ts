@@ -1,7 +1,7 @@
 // Assigns roles to the processes of a launcher. Rank 0 hosts the scheduler and continues with the user's
 // program. All other ranks become workers and never return to it.
 import { resolve } from "node:path";
-import { Client } from "@acme/client";
+import { Client } from "@acme/futures";
 import type { Launcher } from "@acme/mpi";
 import { isAcmeError } from "@acme/protocol";
 import { standardError } from "@acme/runtime";

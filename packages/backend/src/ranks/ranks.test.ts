@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Client } from "@acme/client";
+import { Client } from "@acme/futures";
 import { expect, it, onTestFinished } from "vitest";
 import { WorldSizeError } from "../errors.js";
 import { coreBindingWarning } from "./rank-options.js";

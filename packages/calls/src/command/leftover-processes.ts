@@ -2,8 +2,8 @@
 // period. `LeftoverProcesses` tells whether that cut short work, as with a forgotten `wait`, or only ended an idle
 // helper such as `Xvfb`.
 import { readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
+import { isLog } from "@acme/changes/records";
 import { processStat } from "@acme/runtime";
-import { isLog } from "@acme/runtime/exemptions";
 import { orElse } from "@acme/runtime/values";
 import { programLimits } from "./command-errors.js";
 

@@ -3,12 +3,12 @@
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { basename, resolve } from "node:path";
+import { parseRecords } from "@acme/changes/records";
 import type { CallUsage } from "@acme/runs";
 import { onAbort } from "@acme/runtime";
 import { runningTask, slotEnv } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
 import { ObservedStart } from "../observe/observed-start.js";
-import { parseRecords } from "../observe/record-file.js";
 import { startPatientTimer } from "../patient-timer.js";
 import { type ProgramContext, programContext } from "../task-context.js";
 import { prepareScript } from "./batch-script.js";

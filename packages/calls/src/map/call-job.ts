@@ -5,12 +5,12 @@ import type { ArrayHolder, CallLayout, ResultFiles, RunIdentity } from "@acme/ru
 import type { CallShare } from "../call-variables.js";
 import type { DeclaredFiles } from "../command/declared-files.js";
 import type { PythonReport } from "../python/python-result.js";
+import type { SubmittedScripts } from "../watch/edited-scripts.js";
+import type { WatchRules } from "../watch/session-watch.js";
 import type { Callable } from "./call-once.js";
 import type { CallRow } from "./call-queue.js";
 import type { ContextRules } from "./current-call.js";
-import type { SubmittedScripts } from "./edited-scripts.js";
 import type { SentProgram } from "./enter-program.js";
-import type { WatchRules } from "./session-watch.js";
 
 /** The settings that a worker needs for all calls of a run. */
 export interface CallJob extends Callable {

@@ -4,7 +4,7 @@ import { assembleArguments, type CallLayout } from "@acme/runs/write";
 import { type DeclaredFiles, watchDeclaredFiles } from "../command/declared-files.js";
 import { callLimits } from "../limits.js";
 import type { BatchLimits, BatchSource } from "../task-context.js";
-import type { TaskWatch } from "./call-watch.js";
+import type { TaskWatch } from "../watch/call-watch.js";
 import type { CurrentCall } from "./current-call.js";
 
 export type CallRow = readonly [index: number, ...callArgs: unknown[]];

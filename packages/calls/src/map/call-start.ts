@@ -3,9 +3,9 @@
 // and records the files that the call writes, so that later starts can tell whether it makes progress.
 
 import { hostname } from "node:os";
+import { isLog } from "@acme/changes/records";
 import { isAcmeError } from "@acme/protocol";
 import { deferred } from "@acme/runtime";
-import { isLog } from "@acme/runtime/exemptions";
 import { runningTask } from "@acme/runtime/task";
 import { orElse } from "@acme/runtime/values";
 import { CallNotContinuedError, StaleOutputError } from "../errors.js";
@@ -22,9 +22,9 @@ import type { StartFile } from "../starts/start-files.js";
 import { StartWarning } from "../starts/start-warning.js";
 import { digestOf, type Turn } from "../starts/take-turn.js";
 import type { ContinuedCall } from "../task-context.js";
+import type { FilesSoFar } from "../watch/unfinished-attempt.js";
 import type { CallsReport } from "./calls-report.js";
 import type { CurrentCall } from "./current-call.js";
-import type { FilesSoFar } from "./unfinished-attempt.js";
 
 /** Created by `runAsStart` for one start. After `run`, it is ended with either `finish` or `stop`. */
 export class CallStart implements ContinuedCall {

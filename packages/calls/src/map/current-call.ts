@@ -16,7 +16,7 @@ import { callStorage, runningTask } from "@acme/runtime/task";
 import { seed31Of, seedOf } from "@acme/runtime/values";
 import { callLimits } from "../limits.js";
 import type { ContinuedCall, ProgramContext } from "../task-context.js";
-import type { CallWatch } from "./call-watch.js";
+import type { CallWatch } from "../watch/call-watch.js";
 
 /** The part of the context that all calls of a run share. */
 export interface ContextRules extends LogRules {

@@ -3,8 +3,8 @@
 import { assertSameRun } from "@acme/runs/write";
 import { runningTask } from "@acme/runtime/task";
 import { CallInterruptedError } from "../errors.js";
+import type { TaskWatch } from "../watch/call-watch.js";
 import type { CallJob, ResultStore } from "./call-job.js";
-import type { TaskWatch } from "./call-watch.js";
 import type { TaskReport } from "./task-report.js";
 
 interface CommitParts {

@@ -1,7 +1,8 @@
 // Which variables of a worker give way to those of the program.
+
+import type { Environment } from "@acme/changes/records";
 import { describeInherited } from "@acme/runtime";
 import { expect, it } from "vitest";
-import type { Environment } from "../observe/variables.js";
 import { variableChanges } from "./variable-changes.js";
 
 /** @param start - the environment from which the worker was started, if acme has started it */

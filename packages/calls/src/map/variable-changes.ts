@@ -1,8 +1,9 @@
 // Calls should see the environment variables of the user's program, but a worker may have been started with others.
 // `variableChanges` computes which to set or remove. It leaves alone those that describe the job or the node, and
 // the values from a job's prologue that the program has not changed.
+
+import { type Environment, isUsersVariable } from "@acme/changes/records";
 import { readInherited, timeZoneName } from "@acme/runtime";
-import { type Environment, isUsersVariable } from "../observe/variables.js";
 
 /** New values by name. Undefined removes a variable. */
 export type VariableChanges = ReadonlyMap<string, string | undefined>;

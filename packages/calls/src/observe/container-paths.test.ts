@@ -5,10 +5,15 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import {
+  containerVariables,
+  isContainerVariable,
+  parseRecords,
+  variableState,
+} from "@acme/changes/records";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { hasCompiler, needsCompiler } from "./fixtures/needs-compiler.js";
-import { parseRecords, RecordFile } from "./record-file.js";
-import { containerVariables, isContainerVariable, variableState } from "./variables.js";
+import { RecordFile } from "./record-file.js";
 
 let root: string;
 

@@ -3,13 +3,17 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
-import { type Dependency, isAbsent, isFileDependency } from "@acme/runs/write";
+import {
+  type Dependency,
+  fileActivity,
+  isAbsent,
+  isFileDependency,
+  SeenFolders,
+  UserFiles,
+} from "@acme/changes/records";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { SeenFolders } from "./current-state.js";
-import { fileActivity } from "./file-activity.js";
 import { needsCompiler } from "./fixtures/needs-compiler.js";
 import { ObservedStart } from "./observed-start.js";
-import { UserFiles } from "./user-files.js";
 
 const inputs = `mkdir -p data/deep; echo a > data/a; echo b > data/b; ln -s data/deep link
   echo 'true' > fit.sh; cp /bin/true fit; echo 1 > data/deep/.scan_1.txt

@@ -11,15 +11,17 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import {
+  engineImage,
+  fileActivity,
+  imageState,
+  parseRecords,
+  SeenFolders,
+  UserFiles,
+} from "@acme/changes/records";
 import { expect, it, onTestFinished } from "vitest";
-import { SeenFolders } from "./current-state.js";
-import { engineImage } from "./engine-images.js";
-import { fileActivity } from "./file-activity.js";
 import { needsCompiler } from "./fixtures/needs-compiler.js";
-import { imageState } from "./image-state.js";
 import { ObservedStart } from "./observed-start.js";
-import { parseRecords } from "./record-file.js";
-import { UserFiles } from "./user-files.js";
 
 /** Writes a sparse SIF file of 10 GB with one partition, whose file system is squashfs (1) or ext3 (2). */
 function writeSif(path: string, id: string, fileSystem = 1): void {

@@ -1,8 +1,7 @@
 // A result may depend on the program's command line or on the time zone, and is then outdated when they change.
 // `hookArguments` and `hookTimeZone` record whether a call's JavaScript code uses them.
 
-import { contextNames } from "@acme/runs/write";
-import { argumentParsers } from "@acme/runtime/exemptions";
+import { argumentParsers, contextNames } from "@acme/changes/records";
 import { type AnyFunction, type HookContext, intercept } from "./node-intercept.js";
 import { keepCloneable } from "./node-variables.js";
 

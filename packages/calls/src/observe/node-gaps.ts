@@ -4,10 +4,9 @@
 import childProcess from "node:child_process";
 import { resolve } from "node:path";
 import workerThreads from "node:worker_threads";
-import { scriptText } from "./file-roles.js";
+import { scriptText, variablesNamedIn } from "@acme/changes/records";
 import { type HookContext, intercept } from "./node-intercept.js";
 import { namesIn } from "./overwrites/core/named-files.js";
-import { variablesNamedIn } from "./variables.js";
 
 const firstWord = (command: unknown): string => /\S+/.exec(String(command))?.[0] ?? "sh";
 

@@ -6,7 +6,7 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
-import { compilers } from "@acme/runtime/exemptions";
+import { acmePackageOf, compilers, installedPattern } from "@acme/changes/records";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { hasReceivedCode } from "@acme/serialize";
 
@@ -24,17 +24,6 @@ interface Package {
 }
 
 const ownFile = fileURLToPath(import.meta.url);
-/** The folder that holds acme's packages, which in a checkout is not below `node_modules`. */
-const acmeRoot = ownFile.replace(/[^/]+\/(?:dist\/(?:bundle|observe)|src\/observe)\/[^/]+$/, "");
-const installedPattern = /^.*\/node_modules\/((?:@[^/]+\/)?[^/]+)(?=\/)/;
-
-/** Returns the folder of the acme package that a file belongs to. */
-export function acmePackageOf(file: string): string | undefined {
-  const [folder, name] = installedPattern.exec(file) ?? [];
-  if (name !== undefined) return name.startsWith("@acme/") ? folder : undefined;
-  const sibling = file.startsWith(acmeRoot) && /^[^/]+(?=\/)/.exec(file.slice(acmeRoot.length));
-  return sibling ? acmeRoot + sibling[0] : undefined;
-}
 
 /** The packages that one executor has loaded. Pass each loaded file to `addFile`, and ask `ownerOf`. */
 export class Packages {

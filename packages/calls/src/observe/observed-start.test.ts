@@ -12,11 +12,11 @@ import {
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { parseRecords } from "@acme/changes/records";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { observerLimits } from "../limits.js";
 import { hasCompiler, needsCompiler } from "./fixtures/needs-compiler.js";
 import { ObservedStart, observationOff } from "./observed-start.js";
-import { parseRecords } from "./record-file.js";
 
 type Variables = Readonly<Record<string, string>>;
 

@@ -2,13 +2,19 @@
 // checks that the program can load the library, provides the environment variables that preload it, and reads its
 // records. A program that cannot load it runs unobserved.
 import { realpathSync } from "node:fs";
-import { hasSameSizeAndTime, stampFrom, stampOf } from "@acme/runs/write";
+import type { CallRecords } from "@acme/changes/records";
+import {
+  gapRecord,
+  hasSameSizeAndTime,
+  parseRecords,
+  stampFrom,
+  stampOf,
+} from "@acme/changes/records";
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
-import type { CallRecords } from "../task-context.js";
 import { checkProgram, type ObserverLibrary, observerLibrary } from "./observer-library.js";
 import type { OverwriteLogs } from "./overwrites/overwrite-log.js";
-import { gapRecord, parseRecords, RecordFile } from "./record-file.js";
+import { RecordFile } from "./record-file.js";
 
 export const observationOff = "observation is turned off";
 

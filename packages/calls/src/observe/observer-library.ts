@@ -10,7 +10,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "
 import { createRequire } from "node:module";
 import { homedir, tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { observedPrograms } from "@acme/runtime/exemptions";
+import { containerVariables, observedPrograms } from "@acme/changes/records";
 import {
   cleanUpSync,
   existsNow,
@@ -21,7 +21,6 @@ import {
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
 import { RecordFile, removeAbandonedRecords } from "./record-file.js";
-import { containerVariables } from "./variables.js";
 
 /**
  * Programs that pass their environment to other hosts, root folders, users or loaders. A `*` stands for
@@ -122,7 +121,8 @@ const run = (program: string, args: readonly string[], env = process.env) =>
   spawnSync(program, args, { env, encoding: "utf8", timeout: observerLimits.commandMs });
 
 function libraryStem(): string {
-  const sources = namesInSync(sourceFile("."))
+  const sources = [".", "containers"]
+    .flatMap((folder) => namesInSync(sourceFile(folder)).map((name) => join(folder, name)))
     .filter((name) => /\.(?:c|h|ld|sh)$/.test(name))
     .sort()
     .map((name) => readFileSync(sourceFile(name), "utf8"));
@@ -180,7 +180,7 @@ function compile(path: string): string | undefined {
   // The cc of a conda environment builds for another C library.
   const compiler = existsSync("/usr/bin/cc") ? "/usr/bin/cc" : "cc";
   const versions = ["-Xlinker", `--version-script=${sourceFile("versions.ld")}`];
-  const entry = JSON.stringify(readFileSync(sourceFile("container-entry.sh"), "utf8"));
+  const entry = JSON.stringify(readFileSync(sourceFile("containers/container-entry.sh"), "utf8"));
   const files = ["-o", outputPath, `-DCONTAINER_ENTRY=${entry}`, sourceFile("observe.c")];
   const libraries = libcName().startsWith("glibc") ? glibcOptions : ["-ldl"];
   const env = { PATH: `/usr/bin:/bin:${process.env.PATH}`, TMPDIR: dirname(path) };

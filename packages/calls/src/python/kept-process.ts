@@ -3,18 +3,23 @@
 // process may have cached. The process itself checks its packages, settings and modules; see `reuse.py`.
 import { readlinkSync } from "node:fs";
 import { resolve } from "node:path";
+import type { ObservedFiles } from "@acme/changes/records";
+import {
+  type Dependency,
+  type FileStamp,
+  fileActivity,
+  hasNamedEntry,
+  isUntouched,
+  ProcessReads,
+  parseRecords,
+  SeenFolders,
+  stampOf,
+  UserFiles,
+} from "@acme/changes/records";
 import type { CallProcess, ServedFunction } from "@acme/python";
-import { type Dependency, type FileStamp, isUntouched, stampOf } from "@acme/runs/write";
 import { namesInSync } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { pythonProcessLimits } from "../limits.js";
-import { SeenFolders } from "../observe/current-state.js";
-import { fileActivity } from "../observe/file-activity.js";
-import { hasNamedEntry } from "../observe/persistent-entries.js";
-import { ProcessReads } from "../observe/process-reads.js";
-import { parseRecords } from "../observe/record-file.js";
-import { UserFiles } from "../observe/user-files.js";
-import type { ObservedFiles } from "../task-context.js";
 import { anyCode, callMemoryBytes, lineOf, type PythonSpec } from "./python-spec.js";
 
 /**

@@ -1,10 +1,12 @@
 // Sends batches of calls to the Python process of a `SlotProcess`, and passes what each answer says about its call on
 // to the call's context: time, usage, warnings and files. It also decides whether the process may run further calls.
+
+import type { ObservedFiles } from "@acme/changes/records";
 import { type CallProcess, PythonException } from "@acme/python";
 import { UsageMeter } from "../command/usage-meter.js";
 import { isOutOfMemory } from "../errors.js";
 import type { ObservedStart } from "../observe/observed-start.js";
-import type { ObservedFiles, ProgramContext } from "../task-context.js";
+import type { ProgramContext } from "../task-context.js";
 import type { KeptProcess } from "./kept-process.js";
 import { ProcessGrowth } from "./process-growth.js";
 import { buildCallRequest, callMemoryBytes, type PythonSpec } from "./python-spec.js";

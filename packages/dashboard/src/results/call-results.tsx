@@ -3,7 +3,7 @@
 import type { ReturnedField } from "@acme/protocol/dashboard";
 import { useMemo } from "preact/hooks";
 import { number } from "../shell/formats.js";
-import { Group, groupPreviews } from "./arrays.js";
+import { Group, groupPreviews } from "./charts/arrays.js";
 import { CallFrame } from "./frames.js";
 import type { Run } from "./run.js";
 import { Pairs } from "./summary.js";

@@ -2,13 +2,13 @@
 import type { ResultsPage } from "@acme/protocol/dashboard";
 import { render } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { Arrays } from "./arrays.js";
 import { CallDetails } from "./call-details.js";
+import { Arrays } from "./charts/arrays.js";
+import { Plots } from "./charts/plots.js";
 import { Failures } from "./failures.js";
-import { FilterBar, SteadyHeight } from "./filter-bar.js";
+import { FilterBar, SteadyHeight } from "./filter/filter-bar.js";
+import { filterRows, noFilter } from "./filter/row-filter.js";
 import { Frames } from "./frames.js";
-import { Plots } from "./plots.js";
-import { filterRows, noFilter } from "./row-filter.js";
 import { RowsTable } from "./rows-table.js";
 import { Run } from "./run.js";
 import { Provenance, Summary } from "./summary.js";

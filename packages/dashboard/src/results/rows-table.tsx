@@ -3,8 +3,8 @@ import { useMemo, useState } from "preact/hooks";
 import { Panel } from "../shell/parts.js";
 import { toCsv } from "./csv-text.js";
 import { DownloadButton } from "./download-button.js";
+import { type Order, type Selection, sortRows } from "./filter/row-filter.js";
 import { Pager, usePages } from "./pager.js";
-import { type Order, type Selection, sortRows } from "./row-filter.js";
 import type { Column, OpenCall, Run } from "./run.js";
 
 const pageRows = 20;

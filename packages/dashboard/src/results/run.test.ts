@@ -2,9 +2,9 @@
 
 import type { Cell, ResultsPage } from "@acme/protocol/dashboard";
 import { expect, test } from "vitest";
-import { colourRange } from "./colour-scale.js";
+import { colourRange } from "./charts/colour-scale.js";
 import { toCsv } from "./csv-text.js";
-import { filterRepetitions, filterRows } from "./row-filter.js";
+import { filterRepetitions, filterRows } from "./filter/row-filter.js";
 import { extremeRows, Run } from "./run.js";
 
 const column = (name: string, role: string, values: Cell[]) => ({ name, role, values });

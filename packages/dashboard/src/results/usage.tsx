@@ -7,8 +7,8 @@ import { useMemo } from "preact/hooks";
 import { duration } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
 import { CallLink } from "./call-link.js";
-import { Chart } from "./chart.js";
-import { powersOfTen } from "./number-scales.js";
+import { Chart } from "./charts/chart.js";
+import { powersOfTen } from "./charts/number-scales.js";
 import type { OpenCall, Run } from "./run.js";
 
 const binCount = 30;

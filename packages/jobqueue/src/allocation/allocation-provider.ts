@@ -1,8 +1,9 @@
 // The cluster that a map gets with `allocation: true`: reads the enclosing SLURM allocation, starts
 // workers on its nodes, and waits for them.
-import { Client, type ClusterProvider, type ProvideOptions } from "@acme/client";
+
 import { loadConfig } from "@acme/config";
 import { createPassingCluster } from "@acme/credentials";
+import { Client, type ClusterProvider, type ProvideOptions } from "@acme/futures";
 import { isAcmeError } from "@acme/protocol";
 import { standardError } from "@acme/runtime";
 import { pluralize } from "@acme/runtime/text";

@@ -1,7 +1,12 @@
 // A map that runs inside a SLURM allocation must divide the nodes among its workers. `placeWorkers` computes the
 // number and size of the workers on each node. `fewerWorkersWarning` tells the user if the workers' own memory
 // leaves room for fewer calls.
-import { callsPerGpu, localResources, mapLimits, type ProvideOptions } from "@acme/client";
+import {
+  callsPerGpu,
+  localResources,
+  type ProvideOptions,
+  workerOverheadBytes,
+} from "@acme/futures";
 import { formatBytes, pluralize } from "@acme/runtime/text";
 import { AllocationError } from "../errors.js";
 import { requestedCallMemory } from "../sites/map-jobs.js";
@@ -98,7 +103,7 @@ function oneWorkerPerNode(
     const { cpus, memoryBytes } = node;
     const calls = shares[at] as number;
     if (calls === 0) return [];
-    const freeBytes = (memoryBytes ?? Number.MAX_SAFE_INTEGER) - mapLimits.workerBytes;
+    const freeBytes = (memoryBytes ?? Number.MAX_SAFE_INTEGER) - workerOverheadBytes;
     const resources = {
       [localResources.memory]: Math.max(0, freeBytes),
       [localResources.calls]: calls,
@@ -116,7 +121,7 @@ export function fewerWorkersWarning(
   if (loss === undefined) return undefined;
   return (
     `the allocation has room for ${pluralize(loss.workers, "call")} at once instead of ${loss.without}, because ` +
-    `each worker needs ${mapLimits.workerBytes / mib} MiB besides its call; ${loss.atMost} avoids that`
+    `each worker needs ${workerOverheadBytes / mib} MiB besides its call; ${loss.atMost} avoids that`
   );
 }
 
@@ -144,9 +149,9 @@ function overheadLoss(nodes: readonly AllocatedNode[], request: PlacementRequest
   const workers = capacityWith(needs.memoryBytes as number);
   const withoutOverhead = capacityWith(call.memoryMib * mib);
   // Start from the size at which a call plus its worker uses exactly the memory that the call requested.
-  let maxMib = call.memoryMib - mapLimits.workerBytes / mib;
+  let maxMib = call.memoryMib - workerOverheadBytes / mib;
   if (workers === withoutOverhead || maxMib <= 0) return undefined;
-  while (capacityWith((maxMib + 1) * mib + mapLimits.workerBytes) === withoutOverhead) maxMib += 1;
+  while (capacityWith((maxMib + 1) * mib + workerOverheadBytes) === withoutOverhead) maxMib += 1;
   return { workers, without: withoutOverhead, atMost: atMostText(maxMib, call.spell) };
 }
 

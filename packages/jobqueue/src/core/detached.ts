@@ -11,7 +11,7 @@
 // For example, a job in round 1 fails before any further call ends. Its replacement is in round 2, and is
 // submitted at least 15 s after the failed job was (`roundPausesMs[1]`). Once a call ends, rounds restart
 // at 0.
-import type { JobDemand, SubmitObstacle } from "@acme/client";
+import type { JobDemand, SubmitObstacle } from "@acme/futures";
 import type { JobMark, SubmitFailure } from "./outbox.js";
 import { recordQuotaFull } from "./quota.js";
 import {

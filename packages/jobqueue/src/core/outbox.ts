@@ -2,7 +2,7 @@
 // Events are plain data, and are the only way to change its state. The outbox lists the actions for the shell, the
 // code that performs I/O. See state.ts for slots and detached runs. The two main types are `ReconcileEvent` and
 // `ReconcileOutbox`.
-import type { JobDemand } from "@acme/client";
+import type { JobDemand } from "@acme/futures";
 import type { BatchOutcome, JobRef, JobStatus } from "../drivers/driver.js";
 import type { AdaptRules } from "./limits.js";
 

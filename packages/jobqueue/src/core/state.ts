@@ -6,7 +6,7 @@
 // runs the scheduler and sends the calls, often inside one of the jobs. A standby job waits in the queue to
 // take over when the coordinator's job ends. A supervisor process, if there is one, submits a job when none
 // is left.
-import type { SubmitObstacle } from "@acme/client";
+import type { SubmitObstacle } from "@acme/futures";
 import type { JobRef, JobStatus } from "../drivers/driver.js";
 import { isSuspended } from "./job-states.js";
 import { type AdaptRules, type ReconcileLimits, reconcileLimits } from "./limits.js";

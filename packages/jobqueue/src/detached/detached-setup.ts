@@ -2,7 +2,7 @@
 // process. An ordinary cluster has a watchdog that cancels its jobs when that process dies. This cluster instead
 // records its jobs, so that the next coordinator (the process that drives the run) can adopt them. `detachedSetup`,
 // at the end, finds the jobs to adopt and returns the callbacks that record new ones.
-import type { KeptCluster, RunProcess } from "@acme/client";
+import type { KeptCluster, RunProcess } from "@acme/futures";
 import { shellQuote } from "@acme/runtime/text";
 import type { DetachedSetup } from "../cluster-setup.js";
 import { slotName } from "../core/index.js";

@@ -2,7 +2,7 @@
 // run and what state they are in. A detached run is a map that continues without the user's process, driven by a
 // coordinator process that another may succeed. `planTakeover` works out which jobs a process inherits, and
 // `toRunJob` describes one job for the client package.
-import type { RunJob, RunProcess } from "@acme/client";
+import type { RunJob, RunProcess } from "@acme/futures";
 import {
   type AdoptedJob,
   type DetachedOptions,

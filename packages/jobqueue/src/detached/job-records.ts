@@ -6,7 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { KeptCluster } from "@acme/client";
+import type { KeptCluster } from "@acme/futures";
 import { ignoreIfGone, namesInSync, readTextNow } from "@acme/runtime/files";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { type JobMark, slotName } from "../core/index.js";

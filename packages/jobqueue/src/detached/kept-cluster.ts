@@ -3,7 +3,7 @@
 // continues without the user's process, driven by a coordinator process. `continueCluster` is for a new
 // coordinator, and `startFromRecord` also serves a process that only submits jobs. A "kept" cluster is one that
 // belongs to such a run.
-import type { KeptCluster, ProvideOptions } from "@acme/client";
+import type { KeptCluster, ProvideOptions } from "@acme/futures";
 import { clusterClasses } from "../attach-cluster.js";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { JobQueueCluster } from "../job-queue-cluster.js";

@@ -7,7 +7,7 @@
 // - SLURM holds a requeued job back for two minutes. That delay is removed once the job waits for others.
 // - If the user cancels the run's own outcome job, that is recorded, and the run is cancelled.
 // - All this uses the answers to polls that are made anyway. Nothing is concluded from a failed poll.
-import type { KeptCluster } from "@acme/client";
+import type { KeptCluster } from "@acme/futures";
 import type { BatchDriver, JobRef, JobStatus } from "../drivers/driver.js";
 import type { CommandRunner } from "../shell/commands.js";
 import {

@@ -2,7 +2,7 @@
 // user's process. The client package uses it through the interface `RunJobs`, which documents the methods. Jobs are
 // found from the records in the run's folder and from the queue, so any process can create an instance.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { CandidateJob, KeptCluster, RunJob, RunJobs, RunProcess } from "@acme/client";
+import type { CandidateJob, KeptCluster, RunJob, RunJobs, RunProcess } from "@acme/futures";
 import { definedOnly } from "@acme/runtime/values";
 import { slotName } from "../core/index.js";
 import type { JobRef, JobStatus } from "../drivers/driver.js";

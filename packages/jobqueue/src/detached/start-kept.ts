@@ -2,7 +2,7 @@
 // submits its jobs and records its options. If this process takes over the run from another, it waits for
 // the existing workers to reconnect.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { KeptCluster } from "@acme/client";
+import type { KeptCluster } from "@acme/futures";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { ClusterSetup, DetachedSetup } from "../cluster-setup.js";
 import { type JobReport, slotName } from "../core/index.js";

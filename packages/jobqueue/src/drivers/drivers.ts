@@ -9,7 +9,7 @@ import { moab } from "./moab.js";
 import { oar } from "./oar.js";
 import { pbs } from "./pbs.js";
 import { sge } from "./sge.js";
-import { slurm } from "./slurm.js";
+import { slurm } from "./slurm/slurm.js";
 
 export const drivers: Readonly<Record<BatchSystem, BatchDriver>> = {
   slurm,

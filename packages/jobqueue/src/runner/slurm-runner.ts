@@ -2,8 +2,8 @@
 // the second runs the user's code, and the others become workers. world.ts assigns the roles.
 
 import { resolve } from "node:path";
-import { Client, setCurrentClient } from "@acme/client";
 import { accessByFile, type Contact } from "@acme/credentials";
+import { Client, setCurrentClient } from "@acme/futures";
 import { expectKind, isAcmeError } from "@acme/protocol";
 import { standardError } from "@acme/runtime";
 import { unknownOption } from "@acme/runtime/text";

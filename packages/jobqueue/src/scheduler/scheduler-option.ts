@@ -1,6 +1,6 @@
 // The `scheduler` option, which selects where a cluster's scheduler runs, and the common interface to all
 // such schedulers.
-import type { KeptCluster } from "@acme/client";
+import type { KeptCluster } from "@acme/futures";
 import type { JobRef } from "../drivers/driver.js";
 import type { JobOptions, ResolvedJob } from "../options/job-options.js";
 

@@ -1,8 +1,8 @@
 // The queue is asked in the second way once the first one is refused, and stays with it.
 import { describe, expect, it } from "vitest";
 import type { BatchDriver, JobRef } from "../drivers/driver.js";
-import { slurm } from "../drivers/slurm.js";
-import { parseSqueueText } from "../drivers/squeue.js";
+import { slurm } from "../drivers/slurm/slurm.js";
+import { parseSqueueText } from "../drivers/slurm/squeue.js";
 import { Commands } from "./commands.js";
 import { QueuePoll } from "./queue-poll.js";
 

@@ -1,7 +1,7 @@
 // Waits for a cluster's first workers while showing progress, and asks the user what to do after a timeout.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Question } from "@acme/client";
+import type { Question } from "@acme/futures";
 import { pluralize } from "@acme/runtime/text";
 import type { JobReport } from "../core/index.js";
 import { WorkersNotStartedError } from "../errors.js";

@@ -1,6 +1,6 @@
 // The cluster providers for maps that name their batch system. Only SLURM is detected automatically,
 // because `qsub` alone could belong to any of four systems.
-import type { ClusterProvider, ProvideOptions } from "@acme/client";
+import type { ClusterProvider, ProvideOptions } from "@acme/futures";
 import { standardError } from "@acme/runtime";
 import { formatBytes, pluralize } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";

@@ -1,6 +1,6 @@
 // The public setup functions: a generic one for any SLURM cluster, two for known sites, and `defineSite`
 // for creating more.
-import type { Client } from "@acme/client";
+import type { Client } from "@acme/futures";
 import { expectKind } from "@acme/protocol";
 import { JobOptionError } from "../errors.js";
 import { setUpSite } from "./setup.js";

@@ -1,8 +1,8 @@
 // Batch systems give out whole GPUs. If a call needs a share of one, a job gets one GPU and as many workers as can
 // share it. `jobNeeds` turns the needs of one call into those of such a job.
-import { callsPerGpu, type ProvideOptions } from "@acme/client";
+import { callsPerGpu, type ProvideOptions } from "@acme/futures";
 import { mib, parseMemory } from "./memory-request.js";
-import { workersWithinLimit } from "./whole-nodes.js";
+import { workersWithinLimit } from "./partitions/whole-nodes.js";
 
 /** What one of a map's jobs asks for. Undefined amounts are left to the site. */
 export interface JobNeeds {

@@ -1,9 +1,9 @@
 // What a map asks of partitions whose jobs get whole nodes, and of directives that request memory.
-import type { ProvideOptions } from "@acme/client";
+import type { ProvideOptions } from "@acme/futures";
 import { expect, it } from "vitest";
 import { sizeJobs } from "./job-size.js";
-import { parseNodes } from "./nodes.js";
-import { type Partition, parsePartitions } from "./partitions.js";
+import { parseNodes } from "./partitions/nodes.js";
+import { type Partition, parsePartitions } from "./partitions/partitions.js";
 import { readSetup } from "./setup-options.js";
 import { genericSite } from "./site.js";
 import { toSetupOptions } from "./slurm-provider.js";

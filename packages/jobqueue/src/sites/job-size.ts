@@ -4,7 +4,7 @@
 // (`sizeForWholeNodes`).
 import { pluralize } from "@acme/runtime/text";
 import type { JobQueueOptions } from "../cluster-options.js";
-import { directedMib, lastValue, requestedGpus } from "../drivers/sbatch-options.js";
+import { directedMib, lastValue, requestedGpus } from "../drivers/slurm/sbatch-options.js";
 import { eachText } from "./gpu-shares.js";
 import { siteLimits } from "./limits.js";
 import {
@@ -17,10 +17,10 @@ import {
   resolveRequest,
   withCoordinator,
 } from "./memory-request.js";
-import { nodesMatching, type SlurmNode } from "./nodes.js";
+import { nodesMatching, type SlurmNode } from "./partitions/nodes.js";
+import { type Demand, fillNodes } from "./partitions/whole-nodes.js";
 import { requestWarnings } from "./request-warnings.js";
 import { memoryOptions, type Setup } from "./setup-options.js";
-import { type Demand, fillNodes } from "./whole-nodes.js";
 
 export interface JobSize {
   readonly options: JobQueueOptions & { readonly nWorkers: number };

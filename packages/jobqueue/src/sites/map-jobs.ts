@@ -1,7 +1,8 @@
 // Code shared by the providers that start a cluster for a map (SLURM, other batch systems, Spark). `jobOptionsFor`
 // returns the job options other than cores and memory, and `awaitFirstWorker` waits until the map can start.
-import { mapLimits, type ProvideOptions } from "@acme/client";
+
 import { loadConfig } from "@acme/config";
+import { type ProvideOptions, workerOverheadBytes } from "@acme/futures";
 import { spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import type { BatchSystem } from "../drivers/driver.js";
@@ -29,7 +30,7 @@ export function requestedCallMemory({
   needs,
   optionStyle,
 }: Pick<ProvideOptions, "needs" | "optionStyle">): CallMemory | undefined {
-  const bytes = (needs?.memoryBytes ?? 0) - mapLimits.workerBytes;
+  const bytes = (needs?.memoryBytes ?? 0) - workerOverheadBytes;
   return bytes > 0
     ? { memoryMib: Math.ceil(bytes / mib), spell: spellingFor(optionStyle) }
     : undefined;

@@ -1,7 +1,7 @@
 // Requests within the limits of partitions: with and without accounting, defaults and maxima.
 import { describe, expect, it } from "vitest";
 import { type MemoryRequestOptions, resolveRequest, withCoordinator } from "./memory-request.js";
-import type { Partition } from "./partitions.js";
+import type { Partition } from "./partitions/partitions.js";
 
 const bare: Partition = {
   name: "p",

@@ -6,8 +6,8 @@ import { parseBytes } from "@acme/config";
 import { pluralize, type Spelling } from "@acme/runtime/text";
 import { JobOptionError } from "../errors.js";
 import { parseOption } from "../options/settings.js";
-import type { AccountingLimits } from "./accounting-limits.js";
-import type { Partition } from "./partitions.js";
+import type { AccountingLimits } from "./partitions/accounting-limits.js";
+import type { Partition } from "./partitions/partitions.js";
 
 export const mib = 1024 ** 2;
 

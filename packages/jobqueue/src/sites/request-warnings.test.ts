@@ -1,16 +1,16 @@
 // A map's request and warnings where the memory that it adds costs a core or exceeds a limit.
-import { mapLimits, type ProvideOptions } from "@acme/client";
+import { type ProvideOptions, workerOverheadBytes } from "@acme/futures";
 import { expect, it } from "vitest";
-import { type BillingTarget, parseAccountingLimits } from "./accounting-limits.js";
 import { type SizingContext, sizeJobs } from "./job-size.js";
 import { requestedCallMemory } from "./map-jobs.js";
-import { type Partition, parsePartitions } from "./partitions.js";
+import { type BillingTarget, parseAccountingLimits } from "./partitions/accounting-limits.js";
+import { type Partition, parsePartitions } from "./partitions/partitions.js";
 import { readSetup } from "./setup-options.js";
 import { genericSite } from "./site.js";
 import { toSetupOptions } from "./slurm-provider.js";
 
 const call = (mib: number, cpus = 1): ProvideOptions => ({
-  needs: { cpus, memoryBytes: mib * 2 ** 20 + mapLimits.workerBytes },
+  needs: { cpus, memoryBytes: mib * 2 ** 20 + workerOverheadBytes },
   optionStyle: "shell",
 });
 

@@ -2,8 +2,8 @@
 // start. If acme's memory overhead is the cause, the warning gives the largest request that avoids the
 // problem.
 import { pluralize } from "@acme/runtime/text";
-import type { AccountingLimit } from "./accounting-limits.js";
 import { atMostText, memoryPerCoreLimit, type PartitionLimits } from "./memory-request.js";
+import type { AccountingLimit } from "./partitions/accounting-limits.js";
 import type { Setup } from "./setup-options.js";
 
 /** What one job asks for. */

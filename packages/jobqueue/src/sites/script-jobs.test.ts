@@ -2,12 +2,12 @@
 import { readFileSync } from "node:fs";
 import { spellingFor } from "@acme/runtime/text";
 import { expect, it } from "vitest";
-import { parseAccountingLimits } from "./accounting-limits.js";
-import { parsePartitions } from "./partitions.js";
+import { parseAccountingLimits } from "./partitions/accounting-limits.js";
+import { parsePartitions } from "./partitions/partitions.js";
+import type { SubmissionTest } from "./partitions/test-submission.js";
 import { fitScriptJobs } from "./script-jobs.js";
 import { readSetup } from "./setup-options.js";
 import { genericSite } from "./site.js";
-import type { SubmissionTest } from "./test-submission.js";
 
 const fixture = (name: string) =>
   readFileSync(new URL(`./fixtures/${name}-farm.txt`, import.meta.url), "utf8");

@@ -2,18 +2,18 @@
 // adds memory for acme's processes, and time so that one job can make further calls. It adds them only as far as
 // the site's limits allow, and only if SLURM still accepts the job for the same partition.
 import { isDeepStrictEqual } from "node:util";
-import { mapLimits, type ProvideOptions } from "@acme/client";
+import { type ProvideOptions, workerOverheadBytes } from "@acme/futures";
 import { formatWalltime, pluralize } from "@acme/runtime/text";
 import { exportScriptJob, exportScriptThreads } from "@acme/runtime/values";
 import type { JobQueueOptions } from "../cluster-options.js";
-import { lastMemoryOption, lastValue, requestedGpus } from "../drivers/sbatch-options.js";
 import { isSkipped } from "../drivers/script-text.js";
+import { lastMemoryOption, lastValue, requestedGpus } from "../drivers/slurm/sbatch-options.js";
 import { type JobSize, partitionText, type SizingContext } from "./job-size.js";
 import { siteLimits } from "./limits.js";
 import { mib, withCoordinator } from "./memory-request.js";
-import { type Partition, parseTimeLimit } from "./partitions.js";
+import { type Partition, parseTimeLimit } from "./partitions/partitions.js";
+import type { SubmissionTest, TestAnswer } from "./partitions/test-submission.js";
 import type { Setup } from "./setup-options.js";
-import type { SubmissionTest, TestAnswer } from "./test-submission.js";
 
 type ScriptShape = NonNullable<ProvideOptions["script"]>;
 
@@ -176,7 +176,7 @@ function addedMemory(setup: Setup, shape: ScriptShape, context: SizingContext) {
   const memoryMib = call?.memoryMib ?? (defMemPerCpuMib && defMemPerCpuMib * cpusPerNode);
   // The job must still fit the smallest whole node that the script fits.
   const spareMibByNode = context.wholeNodes.map((node) => node.memoryMib - (memoryMib ?? 0));
-  const overheadMib = mapLimits.workerBytes / mib + (setup.coordinatorMib ?? 0);
+  const overheadMib = workerOverheadBytes / mib + (setup.coordinatorMib ?? 0);
   const wantedMib = Math.min(overheadMib, ...spareMibByNode.filter((left) => left >= 0));
   const { jobMib, addedMib } = withCoordinator(
     { memoryMib, cores: cpusPerNode },

@@ -2,8 +2,8 @@
 // a `Setup`: it validates them, applies a site's defaults, and separates out those that are passed to the cluster.
 
 import { existsSync } from "node:fs";
-import type { ProvideOptions } from "@acme/client";
 import { parseDurationMs } from "@acme/config";
+import type { ProvideOptions } from "@acme/futures";
 import { unknownOption } from "@acme/runtime/text";
 import { clusterOptionNames, type JobQueueOptions } from "../cluster-options.js";
 import { JobOptionError } from "../errors.js";
@@ -11,8 +11,8 @@ import { extractOutput, type OutputChoice } from "../options/output-directive.js
 import { jobSettings, setupOptionAliases } from "../options/resolve-job.js";
 import { parseOption } from "../options/settings.js";
 import { type CallMemory, mib, parseMemory } from "./memory-request.js";
+import type { Demand } from "./partitions/whole-nodes.js";
 import { genericSite, type Site } from "./site.js";
-import type { Demand } from "./whole-nodes.js";
 
 /** Options of the setup functions, in addition to those of a job-queue cluster. */
 export interface SetupOptions

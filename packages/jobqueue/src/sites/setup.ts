@@ -3,23 +3,23 @@
 // `startWorkers`, which does the same without connecting a client.
 
 import { hostname } from "node:os";
+import { LocalCluster } from "@acme/cluster";
+import { loadConfig } from "@acme/config";
+import { dashboardLines } from "@acme/credentials/dashboard-link";
 import {
   askUser,
   Client,
   clientOfTask,
   currentClient,
   hasTerminal,
-  LocalCluster,
   setCurrentClient,
-} from "@acme/client";
-import { loadConfig } from "@acme/config";
-import { dashboardLines } from "@acme/credentials/dashboard-link";
+} from "@acme/futures";
 import { standardError } from "@acme/runtime";
 import { pluralize } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { SLURMCluster } from "../batch-clusters.js";
-import { lastValue } from "../drivers/sbatch-options.js";
 import { isSkipped } from "../drivers/script-text.js";
+import { lastValue } from "../drivers/slurm/sbatch-options.js";
 import { JobClusterError, localRunAdvice, WorkersNotStartedError } from "../errors.js";
 import { configuredJob } from "../options/resolve-job.js";
 import { Commands } from "../shell/commands.js";
@@ -31,14 +31,14 @@ import {
   queryAccountingLimits,
   queryPartitionLimits,
   queryWholeNodes,
-} from "./list-partitions.js";
-import type { Partition } from "./partitions.js";
-import { placeJobs } from "./place-jobs.js";
+} from "./partitions/list-partitions.js";
+import type { Partition } from "./partitions/partitions.js";
+import { placeJobs } from "./partitions/place-jobs.js";
+import { type SubmissionTest, testSubmission } from "./partitions/test-submission.js";
 import { fitScriptJobs, scriptRequest } from "./script-jobs.js";
 import { readSetup, type Setup, type SetupOptions } from "./setup-options.js";
 import { localSiteOptions, type Site } from "./site.js";
 import { StatusLine } from "./status-line.js";
-import { type SubmissionTest, testSubmission } from "./test-submission.js";
 
 /** @throws the errors listed at {@link defineSite} */
 export async function setUpSite(options: SetupOptions, site: Site): Promise<Client> {

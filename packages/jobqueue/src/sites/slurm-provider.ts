@@ -4,7 +4,7 @@
 import { accessSync, constants, existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { delimiter, join } from "node:path";
-import type { ClusterProvider, ProvideOptions } from "@acme/client";
+import type { ClusterProvider, ProvideOptions } from "@acme/futures";
 import { standardError } from "@acme/runtime";
 import type { Wording } from "@acme/runtime/text";
 import { CommandError, JobClusterError, lacksBatchSystem } from "../errors.js";

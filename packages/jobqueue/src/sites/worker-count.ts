@@ -1,5 +1,5 @@
 // Decides how many workers a map gets on a batch system.
-import type { ProvideOptions } from "@acme/client";
+import type { ProvideOptions } from "@acme/futures";
 import { siteLimits } from "./limits.js";
 
 export function mapWorkerCount(request: ProvideOptions): number | undefined {

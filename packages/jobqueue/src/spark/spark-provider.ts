@@ -1,6 +1,6 @@
 // The provider that starts a Spark cluster for a map in a program launched by `spark-submit`. It is
 // registered when this package is imported.
-import type { ClusterProvider, ProvideOptions } from "@acme/client";
+import type { ClusterProvider, ProvideOptions } from "@acme/futures";
 import { standardError } from "@acme/runtime";
 import { awaitFirstWorker, jobOptionsFor } from "../sites/map-jobs.js";
 import { StatusLine } from "../sites/status-line.js";

@@ -3,8 +3,8 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { columnValueBytes, expandedMessagesMax } from "../limits.js";
-import { Pickled, Serialized } from "../payloads.js";
-import { decodeMessage, encodeMessage, type WireMap } from "../wire-codec.js";
+import { Pickled, Serialized } from "../wire/payloads.js";
+import { decodeMessage, encodeMessage, type WireMap } from "../wire/wire-codec.js";
 import { type Columns, computeTasks, keysInMemory, tasksFinished } from "./columns.js";
 import type { MessageReader } from "./schema.js";
 import { schedulerToClient, schedulerToWorker, workerToScheduler } from "./streams.js";

@@ -7,8 +7,8 @@
 // each from a `Layout`.
 import { LimitError, WireFormatError } from "../errors.js";
 import { columnValueBytes, expandedMessagesMax } from "../limits.js";
-import { concat, Serialized } from "../payloads.js";
-import type { WireMap } from "../wire-codec.js";
+import { concat, Serialized } from "../wire/payloads.js";
+import type { WireMap } from "../wire/wire-codec.js";
 import type { NativeRunSpec } from "./native-graph.js";
 import { bytes, count, key, list, type MessageOf, messageReader, name, number } from "./schema.js";
 import type { SchedulerToClient, SchedulerToWorker, WorkerToScheduler } from "./streams.js";

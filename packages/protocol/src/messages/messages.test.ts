@@ -10,8 +10,8 @@ import {
   workerRequest,
   workerToScheduler,
 } from "../index.js";
-import { Pickled, Serialized } from "../payloads.js";
-import { decodeMessage, encodeMessage } from "../wire-codec.js";
+import { Pickled, Serialized } from "../wire/payloads.js";
+import { decodeMessage, encodeMessage } from "../wire/wire-codec.js";
 import { mapOf, number, text } from "./schema.js";
 
 function recorded(name: string): unknown {

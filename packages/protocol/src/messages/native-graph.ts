@@ -2,7 +2,7 @@
 // and its shared arguments, and an "item" holds one task's own arguments. Items are packed into buffers
 // called "slabs", so a map of 100,000 calls takes only a few buffers.
 import { fieldLimits } from "../limits.js";
-import { Serialized } from "../payloads.js";
+import { Serialized } from "../wire/payloads.js";
 import {
   amount,
   bool,

@@ -9,8 +9,8 @@
 import { LimitError, WireFormatError } from "../errors.js";
 import { taskKey, type WireKey } from "../key.js";
 import { fieldLimits } from "../limits.js";
-import { Pickled, Serialized } from "../payloads.js";
-import { plainNumber, plainNumbers, WholeFloat } from "../special-values.js";
+import { Pickled, Serialized } from "../wire/payloads.js";
+import { plainNumber, plainNumbers, WholeFloat } from "../wire/special-values.js";
 
 /** Describes the values that a field accepts, for tools that generate messages, such as the fuzzer. */
 export type Shape =

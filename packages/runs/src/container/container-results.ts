@@ -5,6 +5,7 @@
 // Start at `buildMembers`. `EarlyGroups` does part of its work while the run is still in progress. `ContainerContent`
 // is the input of all functions that write a container.
 
+import { type CallList, taskIdAt } from "@acme/changes";
 import {
   type Attributes,
   arrayOfBytes,
@@ -26,7 +27,6 @@ import {
 } from "@acme/hdf5";
 import { isGone, systemErrorCode } from "@acme/runtime/files";
 import { getOrInsert } from "@acme/runtime/values";
-import { type CallList, taskIdAt } from "../core/match-calls.js";
 import type { WrittenResult } from "../files/result-files.js";
 import { separateOutputs } from "../files/result-names.js";
 import type { FileOutputKind, ResultLayout } from "../files/result-values.js";

@@ -3,6 +3,7 @@
 // unless the results should not be stored twice. `containerTree` lays out the contents: the results, the inputs,
 // each call's seeds and resource usage, and the attributes.
 
+import { taskIdAt } from "@acme/changes";
 import {
   type Attributes,
   dataset,
@@ -20,7 +21,6 @@ import {
 } from "@acme/hdf5";
 import { ArgumentError, release } from "@acme/protocol";
 import { seed31Of, seedOf } from "@acme/runtime/values";
-import { taskIdAt } from "../core/match-calls.js";
 import { OutputExistsError } from "../errors.js";
 import type { WrittenResult } from "../files/result-files.js";
 import { payloadFile, separateOutputs } from "../files/result-names.js";

@@ -1,10 +1,10 @@
 // Some fields of results are left out of the container (a run's combined HDF5 file), and stay in the per-call
 // files. This file tells readers where to find them: `leftOutGroup` as a table in the container, `leftOutText` as a
 // message.
+
+import { type CallList, firstOf, taskIdAt } from "@acme/changes";
 import { dataset, type GroupNode, group } from "@acme/hdf5";
 import { pluralize } from "@acme/runtime/text";
-import { type CallList, taskIdAt } from "../core/match-calls.js";
-import { firstOf } from "../core/plan-text.js";
 import { toFixedWidth } from "../files/stacked-arrays.js";
 import { storageLimits } from "../limits.js";
 import { storableName } from "./fields.js";

@@ -4,10 +4,10 @@ import { randomUUID } from "node:crypto";
 import { closeSync, fdatasync, openSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
+import type { ObservedLine } from "@acme/changes/records";
 import { writeError } from "@acme/hdf5";
 import { ignoreIfGone, makeSubfolder } from "@acme/runtime/files";
 import { perSlot } from "@acme/runtime/task";
-import type { ObservedLine } from "../core/observed-lines.js";
 
 /** This slot's file name. The prefix sorts it after the files with merged, earlier observations. */
 const slotFileName = perSlot(() => `2-${randomUUID()}.ndjson`);

@@ -1,6 +1,7 @@
 // Tells which seed a call of a stored run had.
+
+import type { ResultInfo } from "@acme/changes";
 import { seed31Of, seedOf } from "@acme/runtime/values";
-import type { ResultInfo } from "../core/plan-types.js";
 import type { RunFile } from "./run-file.js";
 
 type Result = Pick<ResultInfo, "revision" | "origin">;

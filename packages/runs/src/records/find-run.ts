@@ -3,12 +3,12 @@
 
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
+import { statOf } from "@acme/changes";
 import { ArgumentError, expectKind } from "@acme/protocol";
 import { entriesIn, readTextNow, systemErrorCode } from "@acme/runtime/files";
 import type { Frontend } from "@acme/runtime/text";
 import { orElse } from "@acme/runtime/values";
 import { NoRunError } from "../errors.js";
-import { statOf } from "../files/file-stamp.js";
 import { knownRun, readRunFile } from "./run-description.js";
 import type { StoredRun } from "./run-file.js";
 import { givenFolder, guestFunctionName, mainRecords, runPaths } from "./run-paths.js";

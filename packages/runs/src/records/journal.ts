@@ -23,8 +23,8 @@
 import { writeSync } from "node:fs";
 import { copyFile, type FileHandle, open, rename } from "node:fs/promises";
 import { dirname } from "node:path";
+import type { ResultInfo } from "@acme/changes";
 import { existsNow } from "@acme/runtime/files";
-import type { ResultInfo } from "../core/plan-types.js";
 import { RunFolderLostError } from "../errors.js";
 import type { WrittenResult } from "../files/result-files.js";
 import { isFileName } from "../files/result-names.js";

@@ -4,10 +4,10 @@
 // `readRunFile` and `writeRunFile` handle `run.json` itself. To get a `StoredRun` from it, use `knownRun`, which reads
 // the call numbers from the folder, or `describedRun` if they are already in memory.
 
+import type { CallList } from "@acme/changes";
 import type { PublishOptions } from "@acme/hdf5";
 import { readTextNow, systemErrorCode } from "@acme/runtime/files";
 import { decodeValue } from "@acme/serialize";
-import type { CallList } from "../core/match-calls.js";
 import { NoRunError } from "../errors.js";
 import { publishRecord, readFrames } from "../files/frame-files.js";
 import { isFileName } from "../files/result-names.js";

@@ -1,5 +1,5 @@
 // Types for `run.json` and for the description of a stored run.
-import type { CallList } from "../core/match-calls.js";
+import type { CallList } from "@acme/changes";
 import type { FileOutputKind, StorageRules } from "../files/result-values.js";
 import type { RunLocation } from "./project-move.js";
 import type { RunPaths } from "./run-paths.js";

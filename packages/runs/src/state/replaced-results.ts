@@ -6,6 +6,7 @@
 
 import { renameSync, statfsSync } from "node:fs";
 import { join } from "node:path";
+import type { ResultInfo } from "@acme/changes";
 import {
   cleanUpSync,
   ignoreIfGone,
@@ -15,7 +16,6 @@ import {
   statNow,
 } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
-import type { ResultInfo } from "../core/plan-types.js";
 import { checksum } from "../files/result-files.js";
 import { replacedLimits } from "../limits.js";
 import type { PackRecord } from "../packs/pack-format.js";

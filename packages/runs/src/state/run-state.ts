@@ -8,12 +8,11 @@
 
 import { join, sep } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import type { ResultInfo } from "@acme/changes";
+import { countsUnder, taskIdAt } from "@acme/changes";
 import { ignoreIfGone, statCached, statNow } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { ContainerResults } from "../container/held-results.js";
-import { taskIdAt } from "../core/match-calls.js";
-import { countsUnder } from "../core/plan.js";
-import type { ResultInfo } from "../core/plan-types.js";
 import { checksum, describeResult, type WrittenResult } from "../files/result-files.js";
 import { isFileName, payloadFile } from "../files/result-names.js";
 import { readCheckedStart, storedFile } from "../files/stored-files.js";

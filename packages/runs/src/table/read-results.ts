@@ -11,7 +11,7 @@ import { folderOf, type RunTarget, type WhichRun } from "../records/find-run.js"
 import { lastEarlierRevision } from "../records/migrations/schemas.js";
 import { type CallState, RunState, type StoredResult } from "../state/run-state.js";
 import { logReader } from "./call-logs.js";
-import { openLongTable } from "./long-table.js";
+import { openLongTable } from "./frames/long-table.js";
 import { type OpenTable, openTable } from "./open-table.js";
 import { prefetch } from "./prefetch.js";
 import { buildPythonLayout, type PythonLayout } from "./python-layout.js";

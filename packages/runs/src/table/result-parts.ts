@@ -7,8 +7,8 @@ import { type ObjectFile, objectFiles, readFields } from "../container/object-fi
 import { onlyElement } from "../files/array-values.js";
 import type { WrittenResult } from "../files/result-files.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
+import { type ResultFrame, recordsFrame, storedFrame } from "./frames/result-frames.js";
 import { resultFields } from "./result-fields.js";
-import { type ResultFrame, recordsFrame, storedFrame } from "./result-frames.js";
 import { arrayShapes, readCallArrays } from "./stored-calls.js";
 
 /** A part that can be drawn. */

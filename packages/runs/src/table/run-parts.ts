@@ -3,14 +3,13 @@
 // fingerprints while the call reads, and `currentRunParts` computes them again for a plan to compare.
 import { createHash, hash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Dependency } from "@acme/changes";
+import { noRun, parseRead, type RunPart, readName, rerunLimits, withoutMark } from "@acme/changes";
 import { getOrInsert } from "@acme/runtime/values";
 import { objectFiles } from "../container/object-files.js";
-import type { Dependency } from "../core/dependency.js";
-import { noRun, parseRead, type RunPart, readName, withoutMark } from "../core/run-reads.js";
 import { NoRunError } from "../errors.js";
 import { readPart, readStart } from "../files/frame-files.js";
 import { activeReadListener } from "../files/read-listener.js";
-import { rerunLimits } from "../limits.js";
 import { findRun, type WhichRun } from "../records/find-run.js";
 import type { StoredRun } from "../records/run-file.js";
 import { givenFolder } from "../records/run-paths.js";

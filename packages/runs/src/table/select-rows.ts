@@ -1,7 +1,8 @@
 // Applies `sort` and `head` to the rows of a run's table.
+
+import { firstOf } from "@acme/changes";
 import { ArgumentError, checkOptions } from "@acme/protocol";
 import { compareKeys, type SortKey, toSortKey } from "@acme/runtime/values";
-import { firstOf } from "../core/plan-text.js";
 import { resultLimits } from "../limits.js";
 
 /** The table with one row per call, or a long table. */

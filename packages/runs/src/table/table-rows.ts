@@ -15,6 +15,7 @@ import { resultLimits } from "../limits.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
 import { callCells, callColumn, detailNames, statusColumns } from "./call-columns.js";
 import { namesWithExtras } from "./column-names.js";
+import { isFrameType } from "./frames/result-frames.js";
 import { type InputFields, toCell } from "./input-columns.js";
 import { prefetch } from "./prefetch.js";
 import {
@@ -24,7 +25,6 @@ import {
   resultFields,
   type TableField,
 } from "./result-fields.js";
-import { isFrameType } from "./result-frames.js";
 import type { ResultRow } from "./row-types.js";
 import { arrayShapes, arraysIn, readCallArrays } from "./stored-calls.js";
 

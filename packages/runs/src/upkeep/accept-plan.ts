@@ -8,15 +8,15 @@ import { existsNow } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 import { OutputExistsError } from "../errors.js";
 import { writeFrames } from "../files/frame-files.js";
-import type { FileRecord } from "../records/file-record.js";
+import type { FileRecord } from "../records/dependencies/file-record.js";
+import { stopsPath } from "../records/dependencies/stops.js";
+import { pruneSources, type Source, storeSources } from "../records/dependencies/stored-sources.js";
 import { privateFile } from "../records/private-files.js";
 import { writeRunFile } from "../records/run-description.js";
 import type { StoredRun } from "../records/run-file.js";
 import type { Ownership } from "../records/run-owner.js";
 import { codePath, codeSummaryPath } from "../records/run-paths.js";
-import { stopsPath } from "../records/stops.js";
 import type { EncodedInputs } from "../records/stored-inputs.js";
-import { pruneSources, type Source, storeSources } from "../records/stored-sources.js";
 
 /** Everything that belongs to a plan. */
 export interface PlanRecords {

@@ -7,10 +7,10 @@
 // one. Packs of the run's latest revision are left alone, since workers may still append to them.
 
 import { join } from "node:path";
+import { computedUnder } from "@acme/changes";
 import { statNow } from "@acme/runtime/files";
 import { groupBy } from "@acme/runtime/values";
-import { type PackUse, packsToRewrite } from "../core/pack-choice.js";
-import { computedUnder } from "../core/restorable.js";
+import { type PackUse, packsToRewrite } from "../packs/core/pack-choice.js";
 import { headerBytes, type PackRecord } from "../packs/pack-format.js";
 import { copyOf, isIntact, packsBefore } from "../packs/pack-reader.js";
 import { writeWholePack } from "../packs/pack-writer.js";

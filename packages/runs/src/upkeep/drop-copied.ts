@@ -5,8 +5,8 @@
 // it instead replaces them with one pack of the records that are still needed, and merges the logs likewise.
 
 import { join } from "node:path";
+import { computedUnder } from "@acme/changes";
 import { cleanUpIfEmpty, namesIn } from "@acme/runtime/files";
-import { computedUnder } from "../core/restorable.js";
 import { copyOf } from "../packs/pack-reader.js";
 import { type NewRecord, writeWholePack } from "../packs/pack-writer.js";
 import type { StoredRun } from "../records/run-file.js";

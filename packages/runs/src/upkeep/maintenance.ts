@@ -7,6 +7,7 @@
 // modified since `checksSinceMs`, so -1 verifies all files.
 
 import { basename } from "node:path";
+import { firstOf } from "@acme/changes";
 import { type Attributes, Hdf5Error, inspectFile } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
 import { isOutOfSpace, namesIn, statCached, statNow, systemErrorCode } from "@acme/runtime/files";
@@ -15,7 +16,6 @@ import { decodeValue } from "@acme/serialize";
 import { copyResults, endContainer, fieldsIn, isCopied } from "../container/container.js";
 import type { ContainerContent } from "../container/container-results.js";
 import { ContainerResults } from "../container/held-results.js";
-import { firstOf } from "../core/plan-text.js";
 import { RunFolderLinkError, RunFolderLostError, RunInUseError } from "../errors.js";
 import { readFrames } from "../files/frame-files.js";
 import { storageLimits } from "../limits.js";

@@ -6,9 +6,9 @@
 
 import { renameSync } from "node:fs";
 import { basename, join } from "node:path";
+import type { ResultInfo } from "@acme/changes";
 import { syncFolder } from "@acme/hdf5";
 import { makeSubfolder } from "@acme/runtime/files";
-import type { ResultInfo } from "../core/plan-types.js";
 import type { DoneEntry, Journal } from "../records/journal.js";
 import type { StoredRun } from "../records/run-file.js";
 import { isReplaced } from "../state/replaced-results.js";

@@ -1,8 +1,8 @@
 // Checks the files of a run against its journal, without modifying them.
 
 import { join } from "node:path";
+import { statOf } from "@acme/changes";
 import { isCompleteFile } from "@acme/hdf5";
-import { statOf } from "../files/file-stamp.js";
 import { payloadFile } from "../files/result-names.js";
 import { findRun, folderOf, type RunTarget, type WhichRun } from "../records/find-run.js";
 import { isInContainer } from "../records/run-description.js";

@@ -30,6 +30,7 @@ export {
   mapFlagGroups,
   mapOptions,
 } from "./map-option-table.js";
+export { type Exemptions, matcherOf, oneOf } from "./name-patterns.js";
 export { tsxIn } from "./node-options.js";
 export { type UnknownOption, unknownOption } from "./option-names.js";
 export { threadVariables } from "./thread-variables.js";

@@ -15,8 +15,8 @@ import {
 import type { Failures } from "@acme/protocol/dashboard";
 import { addTo } from "@acme/runtime/values";
 import { itemsOf } from "./engine/collections.js";
+import { Slab } from "./engine/graphs/run-specs.js";
 import type { Task, WorkerState } from "./engine/model.js";
-import { Slab } from "./engine/run-specs.js";
 import { lastTransitionMs, type Notice, storyEntries } from "./engine/state.js";
 import { stateCode, type TaskStateName } from "./engine/task-flags.js";
 import { isRunning, resolveWorkers } from "./engine/valid-workers.js";
@@ -86,8 +86,8 @@ export function ncoresRunning(
   return threadCounts;
 }
 
+export { sharedPackages as pythonPackages } from "./engine/peers/versions.js";
 export { resolveWorkers } from "./engine/valid-workers.js";
-export { sharedPackages as pythonPackages } from "./engine/versions.js";
 
 function perWorker<T>(
   state: SchedulerState,
@@ -242,7 +242,7 @@ export function errorCause(state: SchedulerState, keys: readonly WireKey[]): Wir
   return null;
 }
 
-export { isHoldingClients } from "./engine/recovery.js";
+export { isHoldingClients } from "./engine/failures/recovery.js";
 export { getMetadata } from "./features/coordination/metadata.js";
 export { parseDisplayedKey, taskDetails, workerDetails } from "./features/observe/details.js";
 export { dump, explain } from "./features/observe/explain.js";

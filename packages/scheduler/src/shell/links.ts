@@ -26,7 +26,7 @@ import type { Link, SchedulerEvent, UpdateGraph } from "../core/events.js";
 import { allowedDelayMs, type OutMessage } from "../core/outbox.js";
 import { SlotNumbers } from "../core/slot-numbers.js";
 import { shellLimits } from "./limits.js";
-import { withPickledException } from "./python-replies.js";
+import { withPickledException } from "./requests/python-replies.js";
 
 interface LinksOptions {
   post: (event: SchedulerEvent) => void;

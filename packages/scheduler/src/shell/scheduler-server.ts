@@ -33,21 +33,21 @@ import {
   validate,
   view,
 } from "../core/index.js";
-import { fetchProfile } from "./detail-pages.js";
-import { pythonWorkers } from "./forward.js";
-import { ScatterBuffer } from "./gather.js";
-import { type HttpServer, listenForHttp } from "./http-door.js";
+import { fetchProfile } from "./http/detail-pages.js";
+import { type HttpServer, listenForHttp } from "./http/http-door.js";
+import { Recordings } from "./http/recordings.js";
 import { watchIdleness } from "./idle-watch.js";
 import { shellLimits } from "./limits.js";
 import { LineRelay } from "./line-relay.js";
 import { Links, unreachableReason } from "./links.js";
 import { type LogLevel, logCore, makeLogger } from "./log.js";
 import { StartingNannies, Uploads } from "./newcomers.js";
-import { errorEncoder, messageOf } from "./python-replies.js";
-import { PythonRequests } from "./python-requests.js";
 import type { MakePythonSide, PythonPickles, PythonSide } from "./python-side.js";
-import { Recordings } from "./recordings.js";
-import { requestHandlers } from "./requests.js";
+import { pythonWorkers } from "./requests/forward.js";
+import { ScatterBuffer } from "./requests/gather.js";
+import { errorEncoder, messageOf } from "./requests/python-replies.js";
+import { PythonRequests } from "./requests/python-requests.js";
+import { requestHandlers } from "./requests/requests.js";
 import { ownVersions, type ShellContext } from "./shell-context.js";
 import { Feeds, WorkerWatch } from "./watchers.js";
 
@@ -347,8 +347,8 @@ class RunningScheduler implements SchedulerServer {
       address,
       loadHandler: async (host) => {
         const [{ createHttpHandler }, { buildFinalState, httpPages }] = await Promise.all([
-          import("./http.js"),
-          import("./http-pages.js"),
+          import("./http/http.js"),
+          import("./http/http-pages.js"),
         ]);
         const finalState = () => buildFinalState(shell);
         return createHttpHandler({

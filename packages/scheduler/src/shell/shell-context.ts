@@ -11,12 +11,12 @@ import {
   withdrawableOps,
 } from "@acme/protocol";
 import type { CoreRequest, SchedulerEvent, SchedulerState, view } from "../core/index.js";
-import type { ScatterBuffer } from "./gather.js";
+import type { Recordings } from "./http/recordings.js";
 import type { LineRelay } from "./line-relay.js";
 import type { Links } from "./links.js";
 import type { StartingNannies, Uploads } from "./newcomers.js";
 import type { PythonFunctions, PythonPickles } from "./python-side.js";
-import type { Recordings } from "./recordings.js";
+import type { ScatterBuffer } from "./requests/gather.js";
 import type { Feeds, WorkerWatch } from "./watchers.js";
 
 export interface ShellContext {

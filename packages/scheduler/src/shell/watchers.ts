@@ -6,7 +6,7 @@
 import type { Connection, RpcReply } from "@acme/comm";
 import { type Outbox, type SchedulerEvent, type SchedulerState, view } from "../core/index.js";
 import { shellLimits } from "./limits.js";
-import { PythonNamedError } from "./python-replies.js";
+import { PythonNamedError } from "./requests/python-replies.js";
 
 type WatchRequest = Extract<SchedulerEvent, { type: "watched" }>["request"];
 

@@ -1,6 +1,8 @@
 // Errors from task to client: what is kept, and that writing one never fails.
+
+import { RemoteError } from "@acme/protocol";
 import { expect, test } from "vitest";
-import { decodeError, decodeValue, encodeError, encodeValue, RemoteError } from "../index.js";
+import { decodeError, decodeValue, encodeError, encodeValue } from "../index.js";
 
 const trip = (error: unknown) => decodeError(encodeError(error).frames);
 

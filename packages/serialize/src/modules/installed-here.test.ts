@@ -10,9 +10,9 @@ it("follows runCommand from the client into calls, without a change of the code'
   const root = realpathSync(mkdtempSync(join(tmpdir(), "installed-")));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const ours = join(root, "node_modules/@acme");
-  for (const name of ["client", "calls"])
+  for (const name of ["map", "calls"])
     mkdirSync(join(ours, name, "dist/bundle"), { recursive: true });
-  writeFileSync(join(ours, "client/package.json"), '{"dependencies":{"@acme/calls":"*"}}');
+  writeFileSync(join(ours, "map/package.json"), '{"dependencies":{"@acme/calls":"*"}}');
   writeFileSync(join(ours, "calls/package.json"), "{}");
   writeFileSync(
     join(ours, "calls/dist/bundle/part-B.js"),
@@ -21,5 +21,6 @@ it("follows runCommand from the client into calls, without a change of the code'
   expect(findAcmeModule(`file://${ours}/client/dist/bundle/part-A.js`, "runCommand")).toBe(
     `file://${ours}/calls/dist/bundle/part-B.js`,
   );
-  expect(pinAcmeVersion("@acme/calls@0.4.0")).toBe("@acme/client@0.1.0");
+  for (const name of ["calls", "futures", "map"])
+    expect(pinAcmeVersion(`@acme/${name}@0.7.0`)).toBe("@acme/client@0.1.0");
 });

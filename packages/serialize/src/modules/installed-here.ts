@@ -26,6 +26,11 @@ export function localUrl(url: string): string {
   return local;
 }
 
+/** The packages that hold the code of one that stored functions name, and that now only exports. */
+const successors: Readonly<Record<string, readonly string[]>> = {
+  "@acme/client": ["@acme/map", "@acme/futures"],
+};
+
 /**
  * Finds the module that now defines a function which was stored as part of one of our bundles. Each release
  * names the parts of its bundles differently, and may have moved the function into a dependency of its package.
@@ -34,16 +39,20 @@ export function localUrl(url: string): string {
  */
 export function findAcmeModule(url: string, name = "", from = url): string | undefined {
   const packageName = /.*\/(@acme\/[^/]+)\/dist\/bundle\//.exec(url)?.[1];
-  const manifest = packageName && resolveManifest(packageName, from);
-  if (!manifest) return undefined;
-  const dependencies = Object.keys(require(manifest).dependencies ?? {})
-    .filter((each) => each.startsWith("@acme/"))
-    .flatMap((each) => resolveManifest(each, manifest) ?? []);
+  if (packageName === undefined) return undefined;
+  const manifests = (successors[packageName] ?? [packageName]).flatMap(
+    (each) => resolveManifest(each, from) ?? [],
+  );
+  const dependencies = manifests.flatMap((manifest) =>
+    Object.keys(require(manifest).dependencies ?? {})
+      .filter((each) => each.startsWith("@acme/"))
+      .flatMap((each) => resolveManifest(each, manifest) ?? []),
+  );
   const definitionPattern = new RegExp(
     `^(async )?(function\\*?|var) ${name}\\b[^]*^  ${name},?$`,
     "m",
   );
-  const file = [manifest, ...dependencies]
+  const file = [...new Set([...manifests, ...dependencies])]
     .flatMap(bundleFiles)
     .find((path) => definitionPattern.test(readFileSync(path, "utf8")));
   return file && pathToFileURL(file).href;

@@ -181,10 +181,12 @@ function packageIdInFolder(folder: string): string | undefined {
 
 /**
  * Rewrites the `name@version` of an acme package to what the earliest run folders recorded, so that upgrading acme
- * does not count as a code change. In those folders, `calls` and `tables` are part of the client package.
+ * does not count as a code change. In those folders, `calls`, `futures`, `map` and `tables` are part of the client.
  */
 export const pinAcmeVersion = (id: string) =>
-  id.replace(/^@acme\/(?:calls|tables)@/, "@acme/client@").replace(/^(@acme\/.+)@.*/, "$1@0.1.0");
+  id
+    .replace(/^@acme\/(?:calls|futures|map|tables)@/, "@acme/client@")
+    .replace(/^(@acme\/.+)@.*/, "$1@0.1.0");
 
 function readPackageId(path: string): string | undefined {
   if (!existsSync(path)) return undefined;

@@ -4,7 +4,6 @@
 // actions that must not be repeated, such as writing a file.
 import { EventEmitter } from "node:events";
 import { isBuiltin } from "node:module";
-import { isLoggerMember, isLogSetting } from "@acme/runtime/exemptions";
 import { importRecord, moduleCall } from "../functions/imports.js";
 import { isFunction } from "../inspect/syntax.js";
 import { serializeLimits } from "../limits.js";
@@ -25,6 +24,7 @@ import {
   valuesAlong,
   variableOf,
 } from "./live-code.js";
+import { isLoggerMember, isLogSetting } from "./log-settings.js";
 import type { Reach } from "./reach.js";
 import {
   argumentsOf,

@@ -9,7 +9,6 @@
 
 import { isBuiltin } from "node:module";
 import { isAcmeError } from "@acme/protocol";
-import { isLogSetting } from "@acme/runtime/exemptions";
 import { isProgramGlobal, setUpGlobals } from "../functions/captures.js";
 import { type AnyNode, assignmentTarget, findBinding, isFunction } from "../inspect/syntax.js";
 import { specifiersIn } from "../modules/versions.js";
@@ -25,6 +24,7 @@ import {
   valuesAlong,
   variableOf,
 } from "./live-code.js";
+import { isLogSetting } from "./log-settings.js";
 import { assertNoLostChanges } from "./lost-changes.js";
 import {
   type ProgramFrame,

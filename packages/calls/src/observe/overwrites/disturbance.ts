@@ -3,13 +3,12 @@
 // and its read, or this call read a file that another had left under a path with the job's id.
 import { realpathSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
+import type { UserFiles } from "@acme/changes/records";
+import { ancestorsOf, type FileRecord, normalizePath, parseRecords } from "@acme/changes/records";
 import { isOnLocalDisk } from "@acme/runtime/files";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { FileOverwrittenError, JobFileSharedError } from "../../errors.js";
 import { overwriteLimits } from "../../limits.js";
-import { ancestorsOf, normalizePath } from "../path-uses.js";
-import { type FileRecord, parseRecords } from "../record-file.js";
-import type { UserFiles } from "../user-files.js";
 import { type FileStep, fillsCache, jobPathTest, leftAndFound } from "./core/file-steps.js";
 import {
   findOverwrite,

@@ -2,7 +2,7 @@
 // `core/read-back.ts`. This file formats and parses marks, which are stored as file records of the kind H. The
 // second string of such a record has the action's first letter, then the key, position, content and `began` in
 // hexadecimal.
-import type { FileRecord } from "../record-file.js";
+import type { FileRecord } from "@acme/changes/records";
 import type { Mark } from "./core/read-back.js";
 
 const actions: Readonly<Record<string, Mark["action"]>> = { w: "write", r: "read", d: "destroy" };

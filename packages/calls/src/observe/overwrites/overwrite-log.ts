@@ -14,7 +14,7 @@ import {
 } from "node:fs";
 import { hostname } from "node:os";
 import { basename, dirname, join } from "node:path";
-import { statOf } from "@acme/runs/write";
+import { statOf } from "@acme/changes/records";
 import { isOnLocalDisk, systemErrorCode } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { overwriteLimits } from "../../limits.js";

@@ -3,28 +3,25 @@
 // this release first finds. Upgrading acme therefore neither stops a run nor recomputes any result.
 
 import { hash } from "node:crypto";
+import type { Evidence, ObservedLine } from "@acme/changes";
 import {
+  credentialState,
+  type Dependency,
+  expandGlob,
   hiddenSettings,
   isFigure,
   isIncidental,
   isLog,
-  knownFolders,
-} from "@acme/runtime/exemptions";
-import {
-  credentialState,
-  type Dependency,
   keyOf,
+  knownFolders,
+  nameOf,
   type RevisionRecord,
   type Snapshot,
+  snapshotOf,
+  stampOf,
   type ValueDependency,
-} from "../../core/dependency.js";
-import { nameOf } from "../../core/file-names.js";
-import { expandGlob } from "../../core/globs.js";
-import type { ObservedLine } from "../../core/observed-lines.js";
-import type { Evidence } from "../../core/plan-types.js";
-import { snapshotOf } from "../../core/snapshots.js";
-import { stampOf } from "../../files/file-stamp.js";
-import type { FileRecord } from "../file-record.js";
+} from "@acme/changes";
+import type { FileRecord } from "../dependencies/file-record.js";
 
 /** The `rules` of a revision that lacks nothing. */
 export const currentRules = 1;

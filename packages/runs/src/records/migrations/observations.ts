@@ -1,15 +1,18 @@
 // An "observation" records what a call has used and written. In run folders of schemas 3 and 4, it listed only files.
 // `convertLines` converts those records to the current format. Whatever they lack is marked as unrecorded, and is
 // assumed to have been as this release first finds it.
-import { isIncidental } from "@acme/runtime/exemptions";
-import type { Dependency } from "../../core/dependency.js";
-import { type FileStamp, isAbsent, unknownFile } from "../../core/file-versions.js";
+
+import type { Dependency } from "@acme/changes";
 import {
   type AttemptLine,
+  type FileStamp,
+  isAbsent,
+  isIncidental,
   type ObservedLine,
   type Output,
+  unknownFile,
   wholeRun,
-} from "../../core/observed-lines.js";
+} from "@acme/changes";
 
 /** `rewritten` means that the call changed the file afterwards, and that the version is the one it left. */
 type EarlierRead = readonly [path: string, version: FileStamp, how?: "native" | "rewritten"];

@@ -2,14 +2,17 @@
 // `adoptEarlierResults` fills the gaps with the state that this release first finds. Upgrading acme therefore neither
 // stops a run nor recomputes any result.
 
-import type { ValueDependency } from "../../core/dependency.js";
-import { absentFile } from "../../core/file-versions.js";
-import { type ObservedLine, type Output, wholeRun } from "../../core/observed-lines.js";
-import { countsUnder } from "../../core/plan.js";
-import type { Evidence, ResultInfo } from "../../core/plan-types.js";
-import { snapshotOf } from "../../core/snapshots.js";
-import { stampOf } from "../../files/file-stamp.js";
-import type { FileRecord } from "../file-record.js";
+import type { Evidence, ResultInfo, ValueDependency } from "@acme/changes";
+import {
+  absentFile,
+  countsUnder,
+  type ObservedLine,
+  type Output,
+  snapshotOf,
+  stampOf,
+  wholeRun,
+} from "@acme/changes";
+import type { FileRecord } from "../dependencies/file-record.js";
 import type { StoredRun } from "../run-file.js";
 
 /** How this process sees the software and variables that calls depend on. */

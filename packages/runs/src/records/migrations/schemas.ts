@@ -8,9 +8,9 @@
 // any schema below the current one (`lastEarlierRevision`). The functions about schemas come first. Each of the rest
 // handles one record or default that has changed.
 import { basename, resolve } from "node:path";
+import type { Acceptance } from "@acme/changes";
+import { type FileEntries, type FileStamp, unknownFile } from "@acme/changes";
 import { boundArgument, formerCodeHash } from "@acme/serialize";
-import type { Acceptance } from "../../core/dependency.js";
-import { type FileEntries, type FileStamp, unknownFile } from "../../core/file-versions.js";
 import type { StorageRules } from "../../files/result-values.js";
 import type { RunLocation } from "../project-move.js";
 import type { sessionsIn } from "../provenance.js";

@@ -24,8 +24,8 @@ import type { Link } from "../events.js";
 import type { PeerVersions } from "../limits.js";
 import { policyLimits } from "../policy/limits.js";
 import { PriorityHeap, type Relation, TaskSet } from "./collections.js";
+import { type PickledSpecs, type RunSpecStore, Slab, type Template } from "./graphs/run-specs.js";
 import { type Demand, Load } from "./load.js";
-import { type PickledSpecs, type RunSpecStore, Slab, type Template } from "./run-specs.js";
 import type { TaskStateName } from "./task-flags.js";
 
 /** Where a task runs, from dispatch until it leaves `processing`. */

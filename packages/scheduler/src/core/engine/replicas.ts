@@ -14,7 +14,7 @@ import {
   withItem,
   withoutItem,
 } from "./collections.js";
-import { onFormerRunFinished } from "./former-runs.js";
+import { onFormerRunFinished } from "./failures/former-runs.js";
 import type { WorkerState } from "./model.js";
 import { hasFlag, type Task } from "./model.js";
 import type { EngineState } from "./state.js";

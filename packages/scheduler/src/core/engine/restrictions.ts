@@ -9,17 +9,17 @@ import type { CoreRequest } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { queuedTasks } from "../policy/ready-queue.js";
 import { itemsOf } from "./collections.js";
-import { internConstraint } from "./create-task.js";
 import { noValidWorker } from "./errors.js";
+import { internConstraint } from "./graphs/create-task.js";
 import type { ClientState } from "./model.js";
 import { type Constraint, ensureExtras, type Task } from "./model.js";
+import { invalidateValidWorkers } from "./peers/workers.js";
 import type { EngineState, ExpectedWorkers } from "./state.js";
 import { flag } from "./task-flags.js";
 import { recommend } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
 import { log, newStimulusId, sendToClient, type Turn, wakeBy } from "./turn.js";
 import { resolveWorkers, validWorkers } from "./valid-workers.js";
-import { invalidateValidWorkers } from "./workers.js";
 
 export function setResources(
   turn: Turn,

@@ -10,6 +10,7 @@ import { coreLimits, type SchedulerOptions } from "../limits.js";
 import type { LogEntry } from "../outbox.js";
 import { policyLimits } from "../policy/limits.js";
 import { TaskTable } from "./collections.js";
+import type { Template } from "./graphs/run-specs.js";
 import type {
   ClientState,
   Constraint,
@@ -20,7 +21,6 @@ import type {
   WorkerBuckets,
   WorkerState,
 } from "./model.js";
-import type { Template } from "./run-specs.js";
 import { stateNames, type TaskStateName } from "./task-flags.js";
 
 /** Options with their defaults filled in. */

@@ -11,28 +11,28 @@ import type { Outbox } from "../outbox.js";
 import { sendAhead } from "../policy/chains.js";
 import { place } from "../policy/place.js";
 import { steal } from "../policy/steal.js";
+import { dropExpiredFormerRuns } from "./failures/former-runs.js";
+import { dropRecovered } from "./failures/recovery.js";
+import { releaseReserved } from "./failures/reserved-tasks.js";
 import {
   dropClient,
   onClientMessage,
   processBacklog,
   registerClient,
   removeExpiredClients,
-} from "./clients.js";
-import { dropExpiredFormerRuns } from "./former-runs.js";
-import { dropRecovered } from "./recovery.js";
-import { releaseReserved } from "./reserved-tasks.js";
-import { failUnrunnable, warnOfMissingLanguages } from "./restrictions.js";
-import { flag } from "./task-flags.js";
-import { type FullState, flushFreed, newStimulusId, Turn } from "./turn.js";
-import { validateTouched } from "./validate.js";
+} from "./peers/clients.js";
 import {
   onMissingData,
   onProbeFailed,
   onWorkerMessage,
   probeUnresponsive,
   removeUnresponsive,
-} from "./worker-messages.js";
-import { advanceRetirements, registerWorker, removeWorker } from "./workers.js";
+} from "./peers/worker-messages.js";
+import { advanceRetirements, registerWorker, removeWorker } from "./peers/workers.js";
+import { failUnrunnable, warnOfMissingLanguages } from "./restrictions.js";
+import { flag } from "./task-flags.js";
+import { type FullState, flushFreed, newStimulusId, Turn } from "./turn.js";
+import { validateTouched } from "./validate.js";
 
 /**
  * Applies a batch of events, then places and steals tasks.

@@ -5,13 +5,13 @@
 // `newState` creates a scheduler's state with these handlers. `features` lists the hooks, and dispatches to the
 // four tables below it: events, client messages, requests, and the requests of Dask's extensions.
 import { type ExtensionRequest, mapTasksTopic, taskKey } from "@acme/protocol";
+import { recordRunningJobs } from "../engine/failures/reserved-tasks.js";
 import type { ClientState } from "../engine/model.js";
+import { onHeartbeat } from "../engine/peers/worker-messages.js";
+import { unregister } from "../engine/peers/workers.js";
 import { addKeys } from "../engine/replicas.js";
-import { recordRunningJobs } from "../engine/reserved-tasks.js";
 import { expectWorkers, setResources, setRestrictions } from "../engine/restrictions.js";
 import { type FeatureMessage, type Features, rejectRequest, reply } from "../engine/turn.js";
-import { onHeartbeat } from "../engine/worker-messages.js";
-import { unregister } from "../engine/workers.js";
 import type { CoreRequest, FeatureEvent, RequestId } from "../events.js";
 import type { SchedulerOptions } from "../limits.js";
 import { onCallAnswered } from "./call-answers.js";

@@ -4,9 +4,9 @@
 // In order: durations (`durationUs`), sizes and the test for root tasks (`isRoot`), and transfer times
 // (`transferUs`). Names that end in `Us` are in microseconds.
 import { firstItem, has, itemsOf, sizeOf } from "../engine/collections.js";
+import { Slab } from "../engine/graphs/run-specs.js";
 import type { WorkerState } from "../engine/model.js";
 import { hasFlag, type Task, type TaskPrefix } from "../engine/model.js";
-import { Slab } from "../engine/run-specs.js";
 import type { EngineState } from "../engine/state.js";
 import { flag } from "../engine/task-flags.js";
 import { coreLimits } from "../limits.js";

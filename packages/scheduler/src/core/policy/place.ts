@@ -18,9 +18,10 @@
 // 1 s.
 import { rotate } from "../engine/collections.js";
 import { dispatch } from "../engine/dispatch.js";
-import { pinnedWorker } from "../engine/failed-transfers.js";
-import { formerWorker } from "../engine/former-runs.js";
-import { placeSuspects, queueForOwnWorker } from "../engine/interrupted.js";
+import { pinnedWorker } from "../engine/failures/failed-transfers.js";
+import { formerWorker } from "../engine/failures/former-runs.js";
+import { placeSuspects, queueForOwnWorker } from "../engine/failures/interrupted.js";
+import { isReserved } from "../engine/failures/reserved-tasks.js";
 import type { WorkerState } from "../engine/model.js";
 import {
   byPriority,
@@ -30,7 +31,6 @@ import {
   type ReadyQueue,
   type Task,
 } from "../engine/model.js";
-import { isReserved } from "../engine/reserved-tasks.js";
 import { watchUnsatisfied } from "../engine/restrictions.js";
 import type { EngineState } from "../engine/state.js";
 import { flag } from "../engine/task-flags.js";

@@ -3,7 +3,7 @@
 // periodically. A task that still waits in the scheduler (in a worker's "local queue") moves at once. A
 // task that was already sent (in the worker's "window") stays until that worker agrees.
 import { rotate } from "../engine/collections.js";
-import { hasPinnedInput } from "../engine/failed-transfers.js";
+import { hasPinnedInput } from "../engine/failures/failed-transfers.js";
 import { Load } from "../engine/load.js";
 import type { WorkerState } from "../engine/model.js";
 import { hasFlag, type Processing, type ReadyQueue, type Task } from "../engine/model.js";

@@ -6,7 +6,7 @@
 // `expireLeases` and the `end…` functions, which clean up after a wait that timed out or was cancelled.
 import { assert, type WireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
-import { hasPredecessor } from "../../engine/recovery.js";
+import { hasPredecessor } from "../../engine/failures/recovery.js";
 import { log, rejectRequest, reply, type TurnWith, wakeBy } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import {

@@ -5,8 +5,8 @@
 // `changeDatasets` receives the request and `onFlushMarker` the marker, in either order. Whichever comes second
 // applies the change. `listDatasets` and `getDatasets` reply at once.
 import { type ClientId, ownKey, taskKey, wireKey } from "@acme/protocol";
-import { releaseFor, retainFor } from "../../engine/clients.js";
 import type { ClientState } from "../../engine/model.js";
+import { releaseFor, retainFor } from "../../engine/peers/clients.js";
 import { rejectRequest, reply, type TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import {

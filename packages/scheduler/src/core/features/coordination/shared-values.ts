@@ -6,9 +6,9 @@
 // `createQueue`). ../table.ts maps requests to these handlers.
 import { type ClientId, type TaskKey, taskKey, type WireKey, wireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
-import { releaseFor, retainFor, transferToClient } from "../../engine/clients.js";
-import { isPseudoClient } from "../../engine/desires.js";
 import type { ClientState } from "../../engine/model.js";
+import { releaseFor, retainFor, transferToClient } from "../../engine/peers/clients.js";
+import { isPseudoClient } from "../../engine/peers/desires.js";
 import { rejectRequest, reply, type TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import {

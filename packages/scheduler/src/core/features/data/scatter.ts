@@ -15,9 +15,9 @@ import {
 } from "@acme/protocol";
 import { addTo } from "@acme/runtime/values";
 import { has, itemsOf } from "../../engine/collections.js";
-import { createInMemoryTask } from "../../engine/create-task.js";
-import { desire, reportTaskState } from "../../engine/desires.js";
+import { createInMemoryTask } from "../../engine/graphs/create-task.js";
 import type { ClientState, WorkerState } from "../../engine/model.js";
+import { desire, reportTaskState } from "../../engine/peers/desires.js";
 import { addReplica, setBytes } from "../../engine/replicas.js";
 import type { EngineState } from "../../engine/state.js";
 import {

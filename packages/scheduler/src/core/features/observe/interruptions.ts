@@ -2,8 +2,8 @@
 // died. The scheduler retries the task as usual. The client knows the batch job's limits, so it can tell
 // whether the retry would be killed too.
 import { interruptionsTopic } from "@acme/protocol";
+import { reserveIfUnresponsive } from "../../engine/failures/reserved-tasks.js";
 import type { Task, WorkerState } from "../../engine/model.js";
-import { reserveIfUnresponsive } from "../../engine/reserved-tasks.js";
 import type { RunEnd, TurnWith } from "../../engine/turn.js";
 import { logEvent, type TopicEvents } from "../coordination/topics.js";
 import type { Timeline } from "./timeline.js";

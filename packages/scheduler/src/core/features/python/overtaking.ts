@@ -12,8 +12,8 @@
 // "renewal" is a scatter of keys that the client already has. `updateOvertaking` sends the delayed messages.
 import { type TaskKey, taskKey } from "@acme/protocol";
 import { has } from "../../engine/collections.js";
-import { reportTaskState } from "../../engine/desires.js";
 import type { ClientState, Task } from "../../engine/model.js";
+import { reportTaskState } from "../../engine/peers/desires.js";
 import { retry as retryTasks } from "../../engine/transitions.js";
 import { newStimulusId, publishEvent, reply, type TurnWith, wakeBy } from "../../engine/turn.js";
 import type { CoreRequest, RequestId } from "../../events.js";

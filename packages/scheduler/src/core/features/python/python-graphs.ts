@@ -15,13 +15,13 @@ import {
   type WireKey,
   workerNameOf,
 } from "@acme/protocol";
-import { applyPlan, rejectGraph } from "../../engine/apply-graph.js";
-import { undesire } from "../../engine/desires.js";
-import { lostTasks } from "../../engine/graph-order.js";
-import { submittedBy } from "../../engine/graph-plan.js";
+import { applyPlan, rejectGraph } from "../../engine/graphs/apply-graph.js";
+import { lostTasks } from "../../engine/graphs/graph-order.js";
+import { submittedBy } from "../../engine/graphs/graph-plan.js";
+import { PickledSpecs } from "../../engine/graphs/run-specs.js";
 import type { ClientState, GraphPlan } from "../../engine/model.js";
 import { ensureExtras, type Task } from "../../engine/model.js";
-import { PickledSpecs } from "../../engine/run-specs.js";
+import { undesire } from "../../engine/peers/desires.js";
 import type { EngineState } from "../../engine/state.js";
 import { flag } from "../../engine/task-flags.js";
 import { runTransitions } from "../../engine/transitions.js";

@@ -14,8 +14,8 @@ import {
   type WorkerAddress,
 } from "@acme/protocol";
 import { itemsOf } from "../../engine/collections.js";
+import { Slab } from "../../engine/graphs/run-specs.js";
 import type { Task } from "../../engine/model.js";
-import { Slab } from "../../engine/run-specs.js";
 import type { EngineState } from "../../engine/state.js";
 import { flag } from "../../engine/task-flags.js";
 import { type Turn as AnyTurn, log, reply, type TurnWith } from "../../engine/turn.js";

@@ -5,8 +5,9 @@
 // `restart` does all of that, and `restartWorkers` only replaces workers. The request is then "parked"
 // (../parked.ts) until `finishRestarts` or `onRestartTimeout` replies.
 
-import { undesire } from "../../engine/desires.js";
 import type { ClientState, WorkerState } from "../../engine/model.js";
+import { undesire } from "../../engine/peers/desires.js";
+import { markLeaving, removeWorker } from "../../engine/peers/workers.js";
 import { recommend } from "../../engine/task-states.js";
 import { runTransitions } from "../../engine/transitions.js";
 import {
@@ -19,7 +20,6 @@ import {
   type TurnWith,
 } from "../../engine/turn.js";
 import { isRunning, resolveWorkers } from "../../engine/valid-workers.js";
-import { markLeaving, removeWorker } from "../../engine/workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import { callForParked, mayPark, type ParkedRestart, type ParkedState } from "../parked.js";

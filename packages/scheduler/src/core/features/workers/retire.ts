@@ -3,11 +3,11 @@
 
 import type { WorkerState } from "../../engine/model.js";
 import { hasFlag } from "../../engine/model.js";
+import { beginRetirement } from "../../engine/peers/workers.js";
 import { requestSteal } from "../../engine/steal-requests.js";
 import { flag } from "../../engine/task-flags.js";
 import { publishEvent, rejectRequest, reply, type TurnWith } from "../../engine/turn.js";
 import { resolveWorkers } from "../../engine/valid-workers.js";
-import { beginRetirement } from "../../engine/workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import { workerIdentity } from "../observe/status.js";

@@ -1,0 +1,133 @@
+// Change detection, for the process that plans a run. Workers import the smaller `records/index.ts`.
+
+export { countsUnder, plan } from "./compare/plan.js";
+export {
+  callsFor,
+  countCalls,
+  firstOf,
+  numberedCalls,
+  planText,
+  reasonTexts,
+} from "./compare/plan-text.js";
+export type {
+  ArrayFacts,
+  CallNamer,
+  CallsByReason,
+  DesiredState,
+  Evidence,
+  Plan,
+  ResultInfo,
+} from "./compare/plan-types.js";
+export type { Pointers } from "./compare/pointers.js";
+export { computedUnder } from "./compare/restorable.js";
+export { closeSnapshot, type Listing, snapshotBefore, snapshotOf } from "./compare/snapshots.js";
+export {
+  type CallChange,
+  foldersAbove,
+  inputsIn,
+  listsIn,
+  moreSevere,
+  outputFolders,
+  resultReadsIn,
+  writerOf,
+} from "./compare/stage-links.js";
+export { changedCode, type ModuleOutline } from "./edits/code-meaning.js";
+export {
+  type Basis,
+  type CallArguments,
+  concerns,
+  type Edits,
+  type EntryEdit,
+  isSameCode,
+  withStates,
+} from "./edits/edits.js";
+export { changedEntries, wholeUse, withSameChanges } from "./edits/entry-changes.js";
+export { configOwners, type FlowFacts, findLookups, type Lookup } from "./edits/lookups.js";
+export {
+  hiddenSettings,
+  isFigure,
+  isIncidental,
+  isLog,
+  isNote,
+  isProjectText,
+} from "./exemptions/file-names.js";
+export { knownFolders } from "./exemptions/index.js";
+export { isCredential, isForeignVariable, mayBeCredential } from "./exemptions/variables.js";
+export { rerunLimits, scriptSearchLimits } from "./limits.js";
+export {
+  type Acceptance,
+  contextNames,
+  credentialState,
+  type Dependency,
+  type FileGroup,
+  folderListing,
+  isFileDependency,
+  isListedAtStart,
+  isRead,
+  keyOf,
+  moveDependency,
+  ownImage,
+  type RevisionRecord,
+  type Snapshot,
+  type Today,
+  type ValueDependency,
+  variablesName,
+} from "./model/dependency.js";
+export { nameOf } from "./model/file-names.js";
+export {
+  absentFile,
+  type FileEntries,
+  type FileStamp,
+  FileTable,
+  type FileVersion,
+  hasHash,
+  hasSameContent,
+  hasSameSizeAndTime,
+  isAbsent,
+  unknownFile,
+} from "./model/file-versions.js";
+export { expandGlob } from "./model/globs.js";
+export {
+  type CallList,
+  type MatchedCalls,
+  matchCalls,
+  otherTaskId,
+  taskIdAt,
+} from "./model/match-calls.js";
+export { Observations } from "./model/observations.js";
+export {
+  type AttemptLine,
+  type ObservedLine,
+  type Output,
+  type StaleOutput,
+  wholeRun,
+} from "./model/observed-lines.js";
+export { noRun, parseRead, type RunPart, readName, withoutMark } from "./model/run-reads.js";
+export { UserFiles } from "./records/user-files.js";
+export { findMentions } from "./scripts/mentioned-files.js";
+export { isFile, isFolder, isInstalled, runtimeMarker } from "./scripts/script-places.js";
+export {
+  isProgram,
+  isScript,
+  readScript,
+  readScriptText,
+  type ScriptText,
+  withoutComments,
+} from "./scripts/script-texts.js";
+export { scriptVariables } from "./scripts/script-variables.js";
+export { readCommands, type ShellCommand, writtenBy } from "./scripts/shell-commands.js";
+export { findMaskingCommand } from "./scripts/shell-ending.js";
+export { findEvaluatedInput } from "./scripts/shell-evaluation.js";
+export { childrenOf, parseInPieces, parseShell } from "./scripts/shell-syntax.js";
+export { currentValue, machineId } from "./today/current-state.js";
+export { filesInFolder, folderNames, stampFrom, stampOf, statOf } from "./today/file-stamp.js";
+export { FileSurvey, type HashFiles } from "./today/file-survey.js";
+export { moduleConfigs } from "./today/module-configs.js";
+export {
+  findProgram,
+  isPythonPackage,
+  pythonFilesHash,
+  softwareVersion,
+  tooManyFiles,
+} from "./today/software.js";
+export { containerVariables, isUsersVariable, variableState } from "./today/variables.js";

@@ -1,0 +1,92 @@
+// A call often picks its row of a table, and an array script its file of a glob. If items were only added at the end,
+// the earlier results can probably be kept. `growthCheck` and `arrayFacts` gather what a plan needs to check this.
+import { hash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import {
+  type ArrayFacts,
+  type CallList,
+  computedUnder,
+  type Evidence,
+  type FileStamp,
+  type ResultInfo,
+  rerunLimits,
+  type Today,
+  taskIdAt,
+  withoutComments,
+} from "@acme/changes";
+import { getOrInsert, orElse } from "@acme/runtime/values";
+import { commandSpec } from "../command/command.js";
+import type { MapDefinition } from "../options/compute-options.js";
+
+const newline = 0x0a;
+const carriageReturn = 0x0d;
+
+/**
+ * Returns the number of lines of an earlier version, if `content` is a text, and is that one followed by whole lines.
+ * A longer last line would be another item.
+ */
+export function linesOfPrefix(
+  content: Uint8Array,
+  { bytes, sha256 }: FileStamp,
+): number | undefined {
+  if (bytes <= 0 || bytes >= content.length || content.includes(0)) return undefined;
+  const earlier = content.subarray(0, bytes);
+  const next = content[bytes] === carriageReturn ? content[bytes + 1] : content[bytes];
+  const isAtLineEnd = content[bytes - 1] === newline || next === newline;
+  if (!isAtLineEnd || hash("sha256", earlier) !== sha256) return undefined;
+  return earlier.subarray(0, -1).reduce((count, byte) => count + Number(byte === newline), 1);
+}
+
+export function growthCheck(today: Today): Evidence["linesBeforeGrowth"] {
+  const lines = new Map<string, { readonly count: number | undefined }>();
+  const countLines = (path: string, before: FileStamp) => {
+    const { bytes } = today.file(path);
+    if (bytes <= before.bytes || bytes > rerunLimits.hashedFileBytes) return undefined;
+    return orElse(() => linesOfPrefix(readFileSync(path), before), undefined);
+  };
+  return (path, stamp) => {
+    const before = today.withHash(path, stamp);
+    const find = () => ({ count: countLines(path, before) });
+    return getOrInsert(lines, `${before.sha256} ${path}`, find).count;
+  };
+}
+
+const sortsByNumber = /\bls(?:\s+-\w+)*\s+-\w*v|(?:\||\()\s*sort(?:\s+-\S+)*\s+-\w*[Vn]/;
+const sortsOtherwise =
+  /\bls(?:\s+-\w+)*\s+-\w*[rStU]|\|\s*(?:tac\b|shuf\b|sort(?:\s+-\S+)*\s+-\w*[rR])/;
+
+/** A shell sorts names by the locale, and most other programs by their bytes. A new name must be last for both. */
+export function nameOrder(script: string, env = process.env): ArrayFacts["comesAfter"] {
+  if (sortsOtherwise.test(script)) return () => false;
+  const numeric = sortsByNumber.test(script);
+  const isPlain = /^(?:C|POSIX)\b/.test(env.LC_ALL || env.LC_COLLATE || env.LANG || "C");
+  let collator: Intl.Collator | undefined;
+  return (name, other) => {
+    if (isPlain && !numeric) return name > other;
+    collator ??= new Intl.Collator("en", { numeric });
+    return collator.compare(name, other) > 0 && (numeric || name > other);
+  };
+}
+
+interface ArrayRun {
+  readonly map: Pick<MapDefinition, "fn" | "inputs">;
+  readonly calls: CallList;
+  readonly results: ReadonlyMap<number, ResultInfo>;
+}
+
+/** Returns undefined unless the map runs an array script. */
+export function arrayFacts({ map, calls, results }: ArrayRun): ArrayFacts | undefined {
+  const script = commandSpec(map.fn)?.script;
+  if (script?.variables.always.SLURM_ARRAY_JOB_ID === undefined) return undefined;
+  const all = Array.from({ length: map.inputs.count }, (_, at) => results.get(taskIdAt(calls, at)));
+  const counts = new Map<number, number>();
+  return {
+    indicesUntil: (revision) =>
+      getOrInsert(
+        counts,
+        revision,
+        () => all.filter((one) => one && computedUnder(one) <= revision).length,
+      ),
+    comesAfter: nameOrder(withoutComments(script.bytes, "shell")),
+  };
+}
