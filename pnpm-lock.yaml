@@ -812,10 +812,6 @@ importers:
       '@acme/serialize':
         specifier: workspace:^
         version: link:../serialize
-    devDependencies:
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.10.2
 
   packages/runtime:
     optionalDependencies:

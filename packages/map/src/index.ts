@@ -44,7 +44,6 @@ export type { CallValues } from "./inputs/call-requests.js";
 export { Each, each, Grid, grid, type Lazy, Shared, shared } from "./inputs/markers.js";
 export { linspace, range } from "./inputs/ranges.js";
 export { columnUses, usesColumn } from "./inputs/used-columns.js";
-export { mapLimits } from "./limits.js";
 export type {
   CallDone,
   CallFailed,
@@ -58,6 +57,7 @@ export type {
   ResumeOptions,
   RetryOptions,
 } from "./options/compute-options.js";
+export { optionLimits } from "./options/limits.js";
 export type { PerCallOptions, WithPerCall } from "./options/per-call-options.js";
 export type { EarlierStage } from "./options/stage-options.js";
 export { ParallelMap, type ResumeRunOptions } from "./parallel-map.js";

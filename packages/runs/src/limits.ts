@@ -3,7 +3,7 @@
 
 const MiB = 2 ** 20;
 
-/** Limits for results and the container. The client exports them as part of `mapLimits`. */
+/** Limits for results and the container. */
 export const storageLimits = Object.freeze({
   /** Characters of a function's name in file names. */
   nameChars: 100,

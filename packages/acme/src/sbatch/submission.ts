@@ -7,7 +7,7 @@ import { hostname } from "node:os";
 import { basename, join, resolve } from "node:path";
 import type { BatchScript } from "@acme/calls";
 import { type ScriptText, scriptVariables, variableState } from "@acme/changes";
-import { identifyScript, mapLimits, readBatchScript } from "@acme/map";
+import { identifyScript, optionLimits, readBatchScript } from "@acme/map";
 import { statNow } from "@acme/runtime/files";
 import { threadVariables } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
@@ -181,7 +181,7 @@ export function describeScript(submission: Submission, settings: ScriptSettings)
       ...(code.includes("SLURM_JOB_NAME") ? ["SLURM_JOB_NAME"] : []),
     ],
   };
-  const hasTimeLimit = !mayGetMoreTime && minutes * 60_000 < mapLimits.timeLimitMaxMs - 60_000;
+  const hasTimeLimit = !mayGetMoreTime && minutes * 60_000 < optionLimits.timeLimitMaxMs - 60_000;
   return {
     ...described,
     ...identifyScript(described, settings.earlier),
