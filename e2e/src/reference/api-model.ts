@@ -12,10 +12,12 @@ import {
 import { readSource, repositoryRoot } from "../code-rules/repository.js";
 
 const entry = "packages/acme/src/index.ts";
+/** The entry, and the index that it re-exports whole. */
+const indexes = [entry, "packages/client/src/index.ts"];
 
 export interface Api {
   readonly project: ProjectReflection;
-  /** Every name that the index lists. */
+  /** Every name that the indexes list. */
   readonly names: readonly string[];
 }
 
@@ -42,15 +44,15 @@ export async function readApi(): Promise<Api> {
   for (const parameter of project.getReflectionsByKind(ReflectionKind.Parameter)) {
     if (parameter.flags.isRest) parameter.name = `...${parameter.name}`;
   }
-  return { project, ...readIndex() };
+  return { project, names: indexes.flatMap(namesIn) };
 }
 
-function readIndex(): Omit<Api, "project"> {
-  const file = ts.createSourceFile(entry, readSource(entry).text, ts.ScriptTarget.Latest, true);
+function namesIn(index: string): string[] {
+  const file = ts.createSourceFile(index, readSource(index).text, ts.ScriptTarget.Latest, true);
   const listed = file.statements
     .filter(ts.isExportDeclaration)
     .flatMap(({ exportClause: clause }) =>
       clause !== undefined && ts.isNamedExports(clause) ? [...clause.elements] : [],
     );
-  return { names: listed.map(({ name }) => name.text) };
+  return listed.map(({ name }) => name.text);
 }

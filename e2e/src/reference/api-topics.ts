@@ -14,39 +14,43 @@ export const topics: readonly Topic[] = [
   {
     name: "maps",
     title: "Parallel maps",
-    files: /^client\/(parallel-map\/(?!status|detached|control|results-page)|provide-options)/,
+    files:
+      /^(map\/(?!status|detached|control|results-page|command)|futures\/clusters\/provide-options)/,
   },
   {
     name: "results",
     title: "Run folders and results",
-    files:
-      /^(client\/parallel-map\/(status\/(?:describe-run|stages)|control\/upkeep)|(runs|hdf5|tables)\/)/,
+    files: /^(map\/(status\/(?:describe-run|stages)|control\/upkeep)|(runs|hdf5|tables)\/)/,
   },
   {
     name: "detached-runs",
     title: "Detached runs",
-    files: /^client\/parallel-map\/(detached|status|control|results-page)\//,
+    files: /^map\/(detached|status|control|results-page)\//,
   },
-  { name: "programs", title: "External programs", files: /^(client|calls)\/command\// },
-  { name: "python", title: "Python functions and values", files: /^(client\/python|python)\// },
+  { name: "programs", title: "External programs", files: /^(map|calls)\/command\// },
+  { name: "python", title: "Python functions and values", files: /^(futures\/python|python)\// },
   {
     name: "inside-a-task",
     title: "Inside a task",
-    files: /^(calls\/task-context|client\/in-task)/,
+    files: /^(calls\/task-context|futures\/in-task)/,
   },
   {
     name: "client",
     title: "Client and futures",
     files:
-      /^(client\/(client|future|gather|wait|scatter|target|task-options|inspection|core|shell)|comm|runtime)/,
+      /^(futures\/(client|future|gather|wait|scatter|clusters\/target|task-options|inspection|core|shell)|comm|runtime)/,
   },
-  { name: "task-graphs", title: "Task graphs", files: /^client\/(delayed|graph)/ },
-  { name: "coordination", title: "Locks, queues and shared variables", files: /^client\/shared\// },
+  { name: "task-graphs", title: "Task graphs", files: /^futures\/(delayed|graph)/ },
+  {
+    name: "coordination",
+    title: "Locks, queues and shared variables",
+    files: /^futures\/shared\//,
+  },
   { name: "functions", title: "Sending functions to workers", files: /^serialize\// },
   {
     name: "local-clusters",
     title: "Local clusters and the current client",
-    files: /^(cluster\/|client\/(current-client|cluster-prov))/,
+    files: /^(cluster\/|futures\/(current-client|clusters\/cluster-prov))/,
   },
   { name: "batch-systems", title: "Batch systems", files: /^jobqueue\/(?!spark)/ },
   { name: "spark", title: "Spark", files: /^jobqueue\/spark\// },
@@ -89,10 +93,10 @@ export const errorCodesPath = "docs/reference/errors.md";
 const areas: readonly (readonly [title: string, files: RegExp])[] = [
   [
     "Maps and run folders",
-    /^(runs\/|tables\/|calls\/src\/(map|errors)|client\/src\/parallel-map\/)/,
+    /^(runs\/|tables\/|changes\/|calls\/src\/(map|errors)|map\/src\/(?!command))/,
   ],
-  ["External programs", /^(client|calls)\/src\/command\//],
-  ["Clients and tasks", /^client\//],
+  ["External programs", /^(map|calls)\/src\/command\//],
+  ["Clients and tasks", /^(futures|client)\//],
   ["Sending functions to workers", /^serialize\//],
   ["Python", /^python\//],
   ["Clusters and batch systems", /^(cluster|jobqueue)\//],
