@@ -1,8 +1,8 @@
 // A shell script exits with the status of its last command. If that is a harmless one, as in `fit; echo done`, a
 // failed call looks successful. `findMaskingCommand` detects such an ending.
 
-import { childrenOf, parseShell } from "@acme/changes";
 import type { SyntaxNode } from "unbash";
+import { childrenOf, parseShell } from "./shell-syntax.js";
 
 const maskingCommand =
   /^(echo|printf|date|rm|sleep|wait|cd|popd|exit 0|(?:conda |source )?deactivate)(?: |$)/;

@@ -1,8 +1,8 @@
 // Bash runs some values as code even if they are quoted: in `eval`, in arithmetic, and in `sh -c`. An input of a call
 // that reaches such a place could run commands. `findEvaluatedInput` searches a script for these places.
 
-import { childrenOf, parseInPieces } from "@acme/changes";
 import type { Command, SyntaxNode, TestExpression, Word } from "unbash";
+import { childrenOf, parseInPieces } from "./shell-syntax.js";
 
 /** A piece of text that bash evaluates, with the name of the construct for messages. */
 type Evaluation = readonly [construct: string, code: string];
