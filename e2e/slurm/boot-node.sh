@@ -13,7 +13,7 @@ own=$farm_dir/nodes/$name/tmp
 mkdir -p "$own"
 chmod 1777 "$own"
 for folder in "${shared_folders[@]}"; do
-  [[ $folder == /tmp/* ]] || continue
+  [[ $folder == /tmp/* && -d $folder ]] || continue
   mkdir -p "$own/${folder#/tmp/}"
   mount --bind "$folder" "$own/${folder#/tmp/}"
 done

@@ -33,7 +33,8 @@ readonly shared_dir=$farm_dir/shared
 readonly cached_folders=("$shared_dir" ${ACME_FARM_SHARE:-})
 # All nodes see these at the same place, even below /tmp, of which each node has its own. The
 # repository is not cached: jobs only read it, and FUSE would slow down the start of every process.
-readonly shared_folders=("$farm_dir" "$repository" ${ACME_FARM_SHARE:-})
+# The home and cache folders hold the Python environments that jobs use.
+readonly shared_folders=("${HOME:-}" "${XDG_CACHE_HOME:-}" "$farm_dir" "$repository" ${ACME_FARM_SHARE:-})
 readonly nfs_export=${ACME_FARM_NFS:-} # HOST:PATH
 readonly nfs_options=${ACME_FARM_NFS_OPTIONS:-defaults}
 
