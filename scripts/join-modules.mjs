@@ -90,7 +90,21 @@ async function convert(path) {
   ]);
   const [{ imports, exports }] = Object.values(original.metafile.outputs);
   const specifiers = new Set(imports.map(({ path }) => path));
-  return { body: converted.outputFiles[0].text, names: exports.join(), specifiers };
+  return { body: withoutCopies(converted.outputFiles[0].text), names: exports.join(), specifiers };
+}
+
+/**
+ * esbuild copies all exports of a module, as getters, once for CommonJS and again for each namespace import. That took
+ * a third of a start. An object without a prototype is a hash table in V8, to which getters are added much sooner.
+ */
+function withoutCopies(body) {
+  return body
+    .replace(/var stdin_exports=\s*\{\s*\}/, "var stdin_exports={__proto__:null}")
+    .replace(
+      /__toCommonJS\(\s*stdin_exports\)/,
+      '__defProp(stdin_exports,"__esModule",{value:true})',
+    )
+    .replace(/var __toESM=\s*\(\s*mod,[^)]*\)\s*=>/, "$&mod?.__esModule?mod:");
 }
 
 /** Makes one module of each library, which exports the namespace of each specifier under that name. */

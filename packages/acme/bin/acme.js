@@ -17,5 +17,7 @@ process.stderr.on("error", () => {});
 // Commands that seldom load a user's JavaScript start from one script. With such code it costs more than it saves.
 const [command, ...words] = process.argv.slice(2);
 const namesNoJavaScript = (word) => /^(?:-c|--command)(?:=|$)|\.py(?:[#:]|$)/.test(word);
-const isJoined = command === "serve" || (command === "map" && words.some(namesNoJavaScript));
+const joinedCommands = ["accept", "cancel", "log", "redo", "results", "sbatch", "serve"];
+const isJoined =
+  joinedCommands.includes(command) || (command === "map" && words.some(namesNoJavaScript));
 await import(isJoined ? "../dist/bundle/joined-main.js" : "../dist/bundle/cli.js");
