@@ -17,7 +17,8 @@ function makePackage() {
   mkdirSync(tarballs, { recursive: true });
   const pnpm = ["npx", "-y", "pnpm@10"];
   run([...pnpm, "install", "--frozen-lockfile"], root);
-  run([process.execPath, "scripts/build.mjs", "packages/acme"], root);
+  // An installation needs the declarations, but has no use for a check of the types.
+  run([process.execPath, "scripts/build.mjs", "packages/acme", "--noCheck"], root);
   run([...pnpm, "-r", "pack", "--pack-destination", tarballs], root);
   writeFileSync(join(dist, "package.json"), '{ "private": true }\n');
   const packages = readdirSync(tarballs).map((name) => join(tarballs, name));

@@ -1,7 +1,7 @@
 // The first commands of the README, after the installation that it links to: from the
 // address of this repository to a first result. What is installed is its last commit.
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { execa } from "execa";
@@ -35,7 +35,12 @@ it("the README's first commands install and run", { timeout: 900_000 }, async (c
   const commands = install.replace("git+file:///path/to/acme", url) + firstMap;
   const project = join(folder, "analysis");
   mkdirSync(project);
-  const env = { ...npmEnvironment(), HOME: home, ACME_HOME: join(home, ".acme") };
+  // Downloading and unpacking every dependency again would test only npm and pnpm.
+  const caches = {
+    npm_config_cache: process.env.npm_config_cache ?? join(homedir(), ".npm"),
+    XDG_DATA_HOME: process.env.XDG_DATA_HOME ?? join(homedir(), ".local/share"),
+  };
+  const env = { ...npmEnvironment(), ...caches, HOME: home, ACME_HOME: join(home, ".acme") };
   const run = (script: string) =>
     execa("sh", ["-ec", script], { cwd: project, env, timeout: 800_000 });
   try {

@@ -17,7 +17,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { expectNone } from "../code-rules/offences.js";
 import { readManifest, repositoryRoot } from "../code-rules/repository.js";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
-import { firstInCi } from "../soak-mode.js";
+import { firstInCi, isSoak } from "../soak-mode.js";
 import { unpackOlderStudy } from "./older-runs.js";
 import {
   installTarballs,
@@ -46,7 +46,7 @@ beforeAll(async () => {
     packing = error;
     return;
   }
-  const compiler = ["typescript@5.9", "@types/node@20"];
+  const compiler = ["@types/node@20", ...(isSoak ? ["typescript@5.9"] : [])];
   installation = await installTarballs(installed, [...tarballs.values(), ...compiler]).catch(
     (error) => error,
   );
