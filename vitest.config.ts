@@ -1,5 +1,5 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { availableParallelism, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join, posix } from "node:path";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer } from "vitest/node";
@@ -10,8 +10,8 @@ const fromSource = { resolve: { conditions }, ssr: { resolve: { conditions } } }
 /** The soak checks bounds on time, which work beside a test would spoil. */
 const isSoak = process.env.ACME_TEST_SOAK === "1";
 
-/** Tests with processes wait for them a third of the time, so three keep two cores busy. */
-const sideBySide = isSoak ? 1 : 3;
+/** Tests with processes wait for them a third of the time, and often at once, so three would leave a core idle. */
+const sideBySide = isSoak ? 1 : 4;
 
 const compareBytes = "packages/protocol/src/fixtures/compare-bytes.ts";
 
@@ -39,7 +39,8 @@ const unit = {
     // Ends what hangs; a slow machine takes ten times as long as a fast one that has nothing else to do.
     testTimeout: 60_000,
     hookTimeout: 60_000,
-    maxWorkers: isSoak ? 1 : Math.max(2, availableParallelism() - 1),
+    // In one group with the end-to-end tests, whose waits they fill, so that no core idles between the two.
+    maxWorkers: sideBySide,
     sequence: { groupOrder: 1 },
   },
 };
@@ -76,6 +77,7 @@ const longUnits = [
   "packages/comm/src/{slow-handshake,slow-link,transports/transports}.test.ts",
   "packages/hdf5/src/*/{encode-file,encode-virtual,filled-group,publish-file}.test.ts",
   "packages/jobqueue/src/detached/busy-queue.test.ts",
+  "packages/scheduler/src/core/policy/scheduling-cases.test.ts",
   "packages/scheduler/src/scenarios/chaos.test.ts",
   "packages/serialize/src/acceptance/*.test.ts",
   "packages/serialize/src/functions/{free-variables,sent-often,shipping}.test.ts",
@@ -86,17 +88,14 @@ const longUnits = [
 ];
 
 /** Unit tests that measure speed, which only the soak runs. */
-const speed = [
-  "packages/*/src/**/*.speed.test.ts",
-  "packages/scheduler/src/core/policy/scheduling-cases.test.ts",
-];
+const speed = ["packages/*/src/**/*.speed.test.ts"];
 
 /** Gigabytes of data, minutes of kills or of load, and repeats. CI has smaller tests of the same features. */
 const soak = [
   "e2e/src/resilience/{busy-loop,gigabytes,much-data,open-files,service,ten-kills}.test.ts",
   "e2e/src/resilience/scheduler-killed.test.ts",
-  "e2e/src/python/{conformance,crossing,module-edits,own-workers}.test.ts",
-  "e2e/src/rerun/{array-samples,histories,javascript-edits,studies}.test.ts",
+  "e2e/src/python/{conformance,crossing,own-workers}.test.ts",
+  "e2e/src/rerun/{array-samples,chosen-studies,javascript-edits}.test.ts",
   "e2e/src/dashboard/{activities,dashboard-link}.test.ts",
   "e2e/src/functions/newest-node.test.ts",
   "e2e/src/client/{forgotten-futures,new-scheduler,no-idle-slots}.test.ts",
@@ -125,8 +124,10 @@ const ofSystems = readdirSync(systems)
 
 /** They take longest, so they begin first, lest one of them ends alone. */
 const longest = [
-  "docs/pages",
   "packaging/",
+  "python/front",
+  "python/wheel",
+  "docs/pages",
   "spark/spark",
   "resilience/",
   "rerun/",
@@ -183,9 +184,7 @@ export default defineConfig({
           ...unit.test,
           name: "unit-long",
           include: longUnits,
-          // In one group with `e2e-long`, so that no core idles between the two.
-          maxWorkers: sideBySide,
-          sequence: { groupOrder: 2 },
+          isolate: false,
         },
       },
       {
@@ -196,7 +195,7 @@ export default defineConfig({
           // No folder is left out as a whole: a file that nobody has named runs here.
           exclude: [...long, ...soak, ...onSlurm, ...ofSystems],
           maxWorkers: sideBySide,
-          sequence: { groupOrder: 2 },
+          sequence: { groupOrder: 1 },
         },
       },
       {
@@ -206,7 +205,7 @@ export default defineConfig({
           include: long,
           exclude: [...soak, ...ofSystems],
           maxWorkers: sideBySide,
-          sequence: { groupOrder: 2 },
+          sequence: { groupOrder: 1 },
         },
       },
       {
@@ -215,7 +214,7 @@ export default defineConfig({
           name: "systems",
           include: ofSystems,
           maxWorkers: 1,
-          sequence: { groupOrder: 5 },
+          sequence: { groupOrder: 4 },
         },
       },
       {
@@ -224,7 +223,7 @@ export default defineConfig({
           name: "slurm",
           include: onSlurm,
           maxWorkers: 1,
-          sequence: { groupOrder: 3 },
+          sequence: { groupOrder: 2 },
         },
       },
       {
@@ -233,7 +232,7 @@ export default defineConfig({
           name: "soak",
           include: soak,
           maxWorkers: 1,
-          sequence: { groupOrder: 4 },
+          sequence: { groupOrder: 3 },
         },
       },
     ],

@@ -3,7 +3,7 @@
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, delimiter, dirname, join } from "node:path";
 
 const root = dirname(import.meta.dirname);
 const vitest = join(root, "node_modules/vitest/vitest.mjs");
@@ -14,6 +14,18 @@ const { NODE_EXTRA_CA_CERTS: registryCertificates, ...environment } = process.en
 if (registryCertificates) environment.ACME_REGISTRY_CA_CERTS = registryCertificates;
 // Or each start of Python would compile pandas' and Dask's modules again.
 delete environment.PYTHONDONTWRITEBYTECODE;
+
+environment.PATH = withoutPythonShim(environment.PATH);
+
+/** A shim such as pyenv's runs shell scripts for a fifth of a second before each start of Python. */
+function withoutPythonShim(path = "") {
+  const folders = path.split(delimiter);
+  const at = folders.findIndex((folder) => existsSync(join(folder, "python3")));
+  if (basename(folders[at] ?? "") !== "shims") return path;
+  const program = "import os, sys; print(os.path.dirname(sys.executable), end='')";
+  const { status, stdout } = spawnSync("python3", ["-c", program], { encoding: "utf8" });
+  return status === 0 ? folders.toSpliced(at, 0, stdout).join(delimiter) : path;
+}
 
 /** Resolves with the exit code, and with what was printed if that is kept back. */
 function run(args, { env = {}, keepsOutput = false } = {}) {
