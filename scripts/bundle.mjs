@@ -125,7 +125,9 @@ async function writeJoined() {
   const file = join(target, "joined.js");
   if (existsSync(file) && readFileSync(file, "utf8").startsWith(stamp)) return;
   const ofCalls = named(shipped.calls).map(([name]) => `calls/${name}.js`);
-  const { script, inputs } = await joinModules(packages, ["acme/cli.program.js", ...ofCalls]);
+  // The command does not use `client`, but a user's `require` of its file would load second copies of its imports.
+  const entries = ["acme/cli.program.js", ...ofCalls, "client/index.js"];
+  const { script, inputs } = await joinModules(packages, entries);
   replace(join(target, "joined.third-party.txt"), noticesOf(packages, inputs));
   replace(file, stamp + withClassNames(script));
 }

@@ -42,6 +42,9 @@ export async function joinModules(packages, entries) {
   while (pending.length > 0) {
     const key = pending.pop();
     if (modules.has(key)) continue;
+    const owner = dirname(key);
+    if (!owners.has(owner))
+      owners.set(owner, { version: manifestOf(owner).version, dependent: first });
     const path = join(folderOf(key), "dist/bundle", basename(key));
     const { body, names, specifiers } = await convert(path);
     const imports = {};

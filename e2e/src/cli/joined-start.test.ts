@@ -1,4 +1,4 @@
-// `acme serve` and some maps start from one script with a code cache.
+// `acme serve`, some maps and the commands on results start from one script with a code cache.
 import {
   chmodSync,
   mkdtempSync,
