@@ -11,8 +11,10 @@ import type { Language } from "./fixtures/study-feature.js";
 import { type FeatureName, featureOf, featuresIn, leavesFiles } from "./fixtures/study-features.js";
 import { editsOf, generalEdits } from "./fixtures/study-folder.js";
 
-const { ACME_TEST_SEED: seed = 1, ACME_TEST_HISTORIES: numRuns = isSoak ? 8 : 1 } = process.env;
-const stepCount = 8;
+const { ACME_TEST_SEED: givenSeed, ACME_TEST_HISTORIES: numRuns = isSoak ? 8 : 1 } = process.env;
+const stepCount = isSoak ? 8 : 5;
+/** CI has time for one short study of each language, so its seed must draw edits that cost calls. */
+const ciSeeds: Record<Language, number> = { python: 1, javascript: 7, shell: 1 };
 const languages: Language[] = ["python", "javascript", "shell"];
 
 const editFrom = (names: readonly string[]) =>
@@ -56,10 +58,12 @@ test.each(languages)(
     const tally = new Tally();
     const studies = fc.noBias(studiesIn(language));
     const property = fc.asyncProperty(studies, (study) => followStudy(study, tally));
+    const seed = givenSeed ?? (isSoak ? 1 : ciSeeds[language]);
     const how = { seed: Number(seed) * 100 + language.length, numRuns: Number(numRuns) };
     await fc.assert(property, { ...how, endOnFailure: true });
     console.log(`${language}: ${tally}`);
     expect([...tally.needlessStops, ...tally.needlessCalls]).toEqual([]);
+    if (givenSeed === undefined) expect(tally.calls, "choose another seed").toBeGreaterThan(0);
   },
   3_600_000,
 );

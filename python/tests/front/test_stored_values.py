@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import pickle
 import random
 import subprocess
 import sys
@@ -47,7 +48,9 @@ class StoredValues(unittest.TestCase):
     def test_random_values(self):
         rng = random.Random(1)
         values = [random_value(rng) for _ in range(300)]
-        pmap = ParallelMap(lambda at: values[at], range(300), n_workers=1, progress=False)
+        # Each call would copy all values if the function captured them.
+        pickles = [pickle.dumps(one) for one in values]
+        pmap = ParallelMap(lambda one: pickle.loads(one), pickles, n_workers=1, progress=False)
         pmap.compute()
         self.assertEqual(list(map(repr, pmap.results)), list(map(repr, values)))
 
