@@ -111,7 +111,7 @@ export {
   Journal,
 } from "./records/journal.js";
 export { adoptUnrecorded, currentRules } from "./records/migrations/exemptions.js";
-export { adoptEarlierResults } from "./records/migrations/results.js";
+export { adoptEarlierResults, withEarlierResults } from "./records/migrations/results.js";
 export {
   currentSchema,
   isOlderRun,
@@ -121,7 +121,6 @@ export {
   olderCommandFrames,
   revisionOfOlderLines,
   rulesAsBegun,
-  unstoredFlags,
 } from "./records/migrations/schemas.js";
 export { isTokenName } from "./records/owner-files.js";
 export { isOtherUsers, privateFile } from "./records/private-files.js";

@@ -1,6 +1,6 @@
 // `CallUses` answers the questions that the rules of changes.ts ask about what the attempts behind one result have
 // used, their process's imports and earlier calls included. It computes nothing until something has changed.
-import { type Dependency, type FileGroup, isRead } from "../model/dependency.js";
+import { type Coverage, type Dependency, isRead, type SharedList } from "../model/dependency.js";
 import { folderOf } from "../model/file-names.js";
 import { isAbsent } from "../model/file-versions.js";
 import type { Attempt } from "../model/observations.js";
@@ -55,7 +55,7 @@ export class CallUses {
   }
 
   /** Whether the call has read a file, or has run in the image that holds it. */
-  hasRead(path: string): boolean {
+  #hasRead(path: string): boolean {
     const image = [...this.#evidence.observations.images].find((one) => path.startsWith(`${one}/`));
     return this.reads().has(image ?? path) || this.reads().has(path);
   }
@@ -64,25 +64,26 @@ export class CallUses {
   hasOwnVersion(path: string): boolean {
     const isOwn = ([kind, name, state]: Dependency) =>
       name === path && (kind === "named" || state === "absent");
-    return this.hasRead(path) || this.#attempts.some(({ used }) => used.some(isOwn));
+    return this.#hasRead(path) || this.#attempts.some(({ used }) => used.some(isOwn));
   }
 
-  /** An earlier release saw no tests, so its calls may have asked about any file that none of them read. */
-  mayGoBySize(path: string, folder: string, isEarlier: boolean): boolean {
+  /** If only reads were recorded, a call may have asked about any file that none of the run's calls has read. */
+  mayGoBySize(path: string, folder: string, coverage: Coverage): boolean {
     const { opened } = this.#evidence.observations;
-    if (isEarlier ? opened.has(path) : !this.#attempts.some((one) => one.ranPrograms)) return false;
+    const hasTests = coverage === "all";
+    if (hasTests ? !this.#attempts.some((one) => one.ranPrograms) : opened.has(path)) return false;
     const entries = this.#entries();
     if (entries.some((one) => isRead(one) && one[1].startsWith(`${folder}/`))) return false;
-    return isEarlier || entries.some(([kind, name]) => kind === "path" && name === path);
+    return !hasTests || entries.some(([kind, name]) => kind === "path" && name === path);
   }
 
   /** Whether all input files of the call have been deleted. */
-  isAllGone(groups: readonly FileGroup[]): boolean {
+  isAllGone(lists: readonly SharedList[]): boolean {
     const { today, codeData } = this.#evidence;
     const observed = this.#entries().flatMap(([kind, path, state]) =>
       (kind === "file" || kind === "updated") && !isAbsent(state) ? path : [],
     );
-    const named = groups.flatMap(({ kind, files }) => (kind === "named" ? files : []));
+    const named = lists.flatMap(({ source, files }) => (source === "named" ? files : []));
     const inputs = (observed.length > 0 ? observed : named).filter((path) => !codeData.has(path));
     return inputs.length > 0 && inputs.every((path) => isAbsent(today.file(path)));
   }

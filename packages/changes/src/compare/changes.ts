@@ -1,18 +1,18 @@
 // The rules that say what a difference means for one call: its result is outdated if it used what has changed,
 // doubtful if it may have used it, and otherwise current. `docs/reference/reruns.md` has them as a table.
 //
-// verdicts.ts calls one of three rules, depending on how the dependency is known: `observedChange` if the call was seen
-// to use it, `namedChange` if its arguments, declarations or script name it, and `fileChange` for a file whose verdict
-// is already decided. The first two return undefined if the difference does not matter.
+// verdicts.ts calls `observedChange` for what the call was seen to use, and `listedChange` for the entries of shared
+// lists. Both return undefined if the difference does not matter.
 
 import { isIncidental, isLog, isNote, isProjectText } from "../exemptions/file-names.js";
 import { rerunLimits } from "../limits.js";
 import {
-  type FileGroup,
+  type Coverage,
   isFileDependency,
   isValueDependency,
   ownImage,
   privateStateMark,
+  type SharedList,
   unansweredImage,
 } from "../model/dependency.js";
 import { familyOf, folderOf, typeOf } from "../model/file-names.js";
@@ -36,8 +36,8 @@ export interface Change {
 
 /** What the rules need to know about a call. */
 export interface CallFacts {
-  readonly isFullyObserved: boolean;
-  readonly groups: readonly FileGroup[];
+  readonly coverage: Coverage;
+  readonly lists: readonly SharedList[];
   /** The files that it has read, and the folders that hold them, with a final slash. */
   reads(): ReadonlySet<string>;
   /** The paths that it has read, listed or found. */
@@ -90,7 +90,7 @@ export function observedChange(
 }
 
 /** Describes a file as changed, new or deleted. If its content may be the same, the verdict is `doubtful`. */
-export function fileChange(
+function fileChange(
   verdict: Change["verdict"],
   { before, now, isUnsure }: Difference,
   { shown }: RunFacts,
@@ -128,8 +128,7 @@ function valueChange(
   const doubt = (reason: string): Change => ({ verdict: "doubtful", reason });
   if (kind === "interpreter") return doubt(`the interpreter was ${oldState}, and is ${newState}`);
   if (kind === "config") return doubt(`${name} has other settings for modules`);
-  if (kind === "streams")
-    return doubt(`an earlier version of acme gave calls copies of the random generator ${name}`);
+  if (kind === "streams") return doubt(`calls drew from copies of the random generator ${name}`);
   if (kind === "context") return doubt(`the ${name.slice(1)} changed`);
   if (kind === "setting") return { verdict: "outdated", reason: `${name} changed` };
   if (kind === "program") return doubt(`${name} was ${oldState}, and is ${newState}`);
@@ -203,8 +202,8 @@ function namesChange(
 /** In a listing, acme's own files and the folders of runs are alike, and unlike all others. */
 const acmesKind = "acme";
 
-const isBelow = ({ kind, listing }: FileGroup, path: string): boolean =>
-  kind === "folder" && `${path}/`.startsWith(listing?.slice(0, -1) ?? "\0");
+const isBelow = ({ source, listing }: SharedList, path: string): boolean =>
+  source === "folder" && `${path}/`.startsWith(listing?.slice(0, -1) ?? "\0");
 
 /**
  * Without a pattern, the types that a call read in a folder show what it was looking for. If it read every
@@ -249,7 +248,7 @@ function listingChange(difference: Difference, call: CallFacts, run: RunFacts): 
       if (readCounts.size > 0 && !mayReadAnyType && !mayBeEntered(path)) return undefined;
     }
     // The user has passed this folder as an argument, so its files are certainly input.
-    return call.groups.some((group) => isBelow(group, folder)) ? "outdated" : "doubtful";
+    return call.lists.some((list) => isBelow(list, folder)) ? "outdated" : "doubtful";
   };
   const { added, removed } = unseenNames(difference, call);
   const withVerdict = (verdict: Change["verdict"]) => {
@@ -279,44 +278,46 @@ function holdsFamily(top: string, families: ReadonlySet<string>, run: RunFacts):
 const isMostCommon = (type: string, counts: ReadonlyMap<string, number>): boolean =>
   2 * (counts.get(type) ?? 0) > [...counts.values()].reduce((sum, count) => sum + count, 0);
 
-/** The meaning of a difference in what a call's arguments, declarations or script text name. */
-export function namedChange(
+/** The meaning of a difference in a shared list. */
+export function listedChange(
   difference: Difference,
-  group: FileGroup,
+  list: SharedList,
   call: CallFacts,
   run: RunFacts,
 ): Change | undefined {
   const { before, now } = difference;
-  const [entryKind, path] = before;
-  const { kind, isCommon } = group;
-  if (entryKind === "contents") return contentsChange(difference, group, call, run);
-  if (kind === "needed") return fileChange("outdated", difference, run);
+  const [kind, path] = before;
+  const { source, isCommon } = list;
+  if (source === "snapshot") return fileChange("doubtful", difference, run);
+  if (source === "appeared") return observedChange(difference, call, run);
+  if (kind === "contents") return contentsChange(difference, list, call, run);
+  if (source === "needed") return fileChange("outdated", difference, run);
   if (run.outputs.get(path) !== undefined) return undefined;
-  if (call.isFullyObserved) {
+  if (call.coverage !== "none") {
     const isReadByOtherCalls = isCommon && run.opened.has(path);
-    if (isReadByOtherCalls || kind === "mentioned" || kind === "glob") return undefined;
+    if (isReadByOtherCalls || source === "mentioned" || source === "glob") return undefined;
     // `stat -c %s` looks like `test -f`. In a folder that a program was given for nothing else, sizes count.
     const isResized = (before[2] as FileStamp).bytes !== (now[2] as FileStamp).bytes;
     const countsBySize = () =>
       isResized &&
       !isLog(path) &&
       !isNote(path) &&
-      call.mayGoBySize(path, folderOf(group.listing ?? ""));
-    if (kind === "folder" && !countsBySize()) return undefined;
-  } else if (kind === "folder" && (isLog(path) || isProjectText(path))) return undefined;
+      call.mayGoBySize(path, folderOf(list.listing ?? ""));
+    if (source === "folder" && !countsBySize()) return undefined;
+  } else if (source === "folder" && (isLog(path) || isProjectText(path))) return undefined;
   return fileChange("outdated", difference, run);
 }
 
 /** The meaning of files that were added to or removed from a named folder or glob. */
 function contentsChange(
   difference: Difference,
-  { kind, files, listing = "" }: FileGroup,
+  { source, files, listing = "" }: SharedList,
   call: CallFacts,
   run: RunFacts,
 ): Change | undefined {
-  if (kind === "needed") return { verdict: "outdated", reason: `${run.shown(listing)} changed` };
-  if (kind === "glob") return namesChange("outdated", difference, run);
-  if (call.isFullyObserved) return undefined;
+  if (source === "needed") return { verdict: "outdated", reason: `${run.shown(listing)} changed` };
+  if (source === "glob") return namesChange("outdated", difference, run);
+  if (call.coverage === "all") return undefined;
   const { names = [] } = difference.before[2] as { readonly names?: readonly string[] };
   const inputs = names.filter((name) => !run.outputs.get(`${folderOf(listing)}/${name}`));
   // A folder that was created for outputs is not an input, whatever else is put there later.

@@ -2,7 +2,7 @@
 // state is the one that the call saw, or one that the user has accepted for it. difference.ts compares a single
 // entry. A list that several calls share is compared only once.
 import { getOrInsert } from "@acme/runtime/values";
-import { type Acceptance, type Dependency, type FileGroup, keyOf } from "../model/dependency.js";
+import { type Acceptance, type Dependency, keyOf } from "../model/dependency.js";
 import { type Difference, difference, type Recorder, type Surroundings } from "./difference.js";
 
 /** An acceptance, indexed by call number and by dependency. `ids` is undefined if it applies to all calls. */
@@ -67,20 +67,16 @@ export class Comparer {
     return differences;
   }
 
-  /**
-   * Like `compare`, but caches the answer for a list that many calls share. If `key` is a file group, `list` must
-   * return its entries.
-   */
+  /** Like `compare`, but caches the answer for a list that many calls share. */
   compareOnce(
-    key: readonly Dependency[] | FileGroup,
+    entries: readonly Dependency[],
     { recorder: { revision }, accepted }: Viewpoint,
-    list = () => key as readonly Dependency[],
   ): readonly Difference[] {
-    if (Array.isArray(key) && key.length === 0) return none;
+    if (entries.length === 0) return none;
     const variant = `${revision} ${accepted.map((one) => this.#accepted.indexOf(one))}`;
-    const byVariant = getOrInsert(this.#differences, key, () => new Map());
+    const byVariant = getOrInsert(this.#differences, entries, () => new Map());
     return getOrInsert(byVariant, variant, () =>
-      this.compare(list(), { recorder: { revision }, accepted }),
+      this.compare(entries, { recorder: { revision }, accepted }),
     );
   }
 }

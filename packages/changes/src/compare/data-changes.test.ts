@@ -3,9 +3,9 @@
 import { describe, expect, test } from "vitest";
 import {
   type Dependency,
-  type FileGroup,
   folderListing,
   moveDependency,
+  type SharedList,
 } from "../model/dependency.js";
 import { compareVersions, type FileStamp } from "../model/file-versions.js";
 import { runWithoutNames, SimulatedRun } from "./fixtures/simulated-run.js";
@@ -79,9 +79,9 @@ test.each([
   const [entries, isProgram, edits, verdict] = row;
   const run = new SimulatedRun(["a"], "s1/raw, s1/other");
   const folder = absolute("s1");
-  run.groupsOf = (): FileGroup[] => {
+  run.listsOf = (): SharedList[] => {
     const files = run.below(folder).map((name) => `${folder}/${name}`);
-    return [{ kind: "folder", files, listing: folderListing(folder) }];
+    return [{ source: "folder", files, listing: folderListing(folder) }];
   };
   run.run(() => ({ used: run.seen(entries), ...(isProgram && { ranPrograms: true }) }));
   run.edit(edits);

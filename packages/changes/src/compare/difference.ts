@@ -88,7 +88,7 @@ function changedValue(
   { today, outputs }: Surroundings,
 ): ValueDependency | undefined {
   const now = today.value(kind, name, before) ?? before;
-  // An earlier release did not record which versions were installed.
+  // Software whose version was not recorded cannot be compared.
   if (now === before || (kind === "software" && before === "")) return undefined;
   if (kind === "result" && withoutMark(now) === withoutMark(before)) return undefined;
   const left = outputs.get(name);
@@ -107,7 +107,7 @@ function changedFile(
   recorder: Recorder,
   surroundings: Surroundings,
 ): FileDependency | undefined {
-  const { today, outputs, activeUntilMs } = surroundings;
+  const { today, outputs } = surroundings;
   const now = today.file(path);
   if (isSameFile(path, before, surroundings)) return undefined;
   if (kind === "nearby" && isAsInSnapshot(today.withHash(path, before), now)) return undefined;
@@ -115,12 +115,7 @@ function changedFile(
   if (left === undefined || (kind === "declared" && isAbsent(now))) return [kind, path, now];
   const isShared = outputs.isShared(path);
   if (kind === "output" && isShared) return undefined;
-  if (left.stamp === undefined) {
-    // An earlier release did not record the states of outputs. It noticed only later edits of a cache.
-    const isEdited = kind !== "output" && !isShared && Math.floor(now.mtimeMs) > activeUntilMs;
-    return isEdited ? [kind, path, now] : undefined;
-  }
-  if (!isSameFile(path, left.stamp, surroundings)) return [kind, path, now];
+  if (left.stamp && !isSameFile(path, left.stamp, surroundings)) return [kind, path, now];
   // The run has left it so. That is a change only if one other call has replaced it in a later revision.
   const { id, revision } = left.last;
   const isLater = revision > recorder.revision || recorder.needs?.(path) === true;

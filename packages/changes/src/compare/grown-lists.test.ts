@@ -1,13 +1,13 @@
 // What a longer table, list or glob means for results. Calls are named after the files they read.
 import { expect, test } from "vitest";
-import { type FileGroup, folderListing } from "../model/dependency.js";
+import { folderListing, type SharedList } from "../model/dependency.js";
 import { runWithoutNames } from "./fixtures/simulated-run.js";
 import { absolute } from "./fixtures/simulated-study.js";
 
 /** Each character of a file is a line. */
-function arrayAfter(entries: (input: string) => string, edits: string, groups: FileGroup[] = []) {
+function arrayAfter(entries: (input: string) => string, edits: string, lists: SharedList[] = []) {
   const run = runWithoutNames(["b", "d"], "raw/b.fq, raw/d.fq, list=bd, table=12345");
-  run.groupsOf = () => groups;
+  run.listsOf = () => lists;
   run.run((input) => ({ used: run.seen(entries(input)) }));
   run.edit(edits);
   run.inputs = ["b", "d", "e"];
@@ -15,8 +15,8 @@ function arrayAfter(entries: (input: string) => string, edits: string, groups: F
   return run;
 }
 
-const glob: FileGroup = {
-  kind: "glob",
+const glob: SharedList = {
+  source: "glob",
   isCommon: true,
   files: [],
   listing: folderListing(absolute("raw")),
@@ -73,7 +73,7 @@ test("after an accepted file, the next is a doubt only if it comes after that on
 
 test("further calls get a revision of their own, in which their start can record the glob", () => {
   const run = runWithoutNames(["b", "d"], "raw/b.fq");
-  run.groupsOf = () => [glob];
+  run.listsOf = () => [glob];
   run.run((input) => ({ state: input === "b" ? "succeeded" : "failed" }));
   expect(run.plan()).toMatchObject({ pending: [1], isRevised: true });
 });

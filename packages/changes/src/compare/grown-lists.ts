@@ -80,10 +80,10 @@ export class GrownLists {
     return { reason, count: paths.length, paths };
   }
 
-  #growthOfLines({ before }: Difference, { groups }: CallFacts): Growth | undefined {
+  #growthOfLines({ before }: Difference, { lists }: CallFacts): Growth | undefined {
     if (before[0] !== "file" && before[0] !== "named") return undefined;
     const [, path, stamp] = before;
-    const isNamed = groups.some(({ kind, files }) => kind === "code" && files.includes(path));
+    const isNamed = lists.some(({ source, files }) => source === "code" && files.includes(path));
     // A file that only one call reads is its data, and not the list.
     if (!isNamed && !this.#isReadBySeveral(path)) return undefined;
     const count = this.#evidence.linesBeforeGrowth(path, stamp);

@@ -4,9 +4,10 @@
 import type { Basis, CallArguments, Edits } from "../edits/edits.js";
 import type {
   Acceptance,
+  Coverage,
   Dependency,
-  FileGroup,
   RevisionRecord,
+  SharedList,
   Today,
   ValueDependency,
 } from "../model/dependency.js";
@@ -40,7 +41,12 @@ export interface ArrayFacts {
 export interface Evidence {
   readonly table: FileTable;
   readonly observations: Observations;
-  readonly revisions: ReadonlyMap<number, RevisionRecord>;
+  /** Several revisions may share the record of the last of them. */
+  revisionOf(revision: number): RevisionRecord | undefined;
+  /** Its attempts may have further gaps. */
+  coverageOf(result: Pick<ResultInfo, "revision" | "endedMs">): Coverage;
+  /** Whether a file near the calls is known not to concern the results of a revision that have this coverage. */
+  isUnrelated?(entry: Dependency, revision: number, coverage: Coverage): boolean;
   readonly acceptances: readonly Acceptance[];
   /** The `code_hash` of a revision's calls. */
   codeAt(revision: number): string | undefined;
@@ -61,17 +67,11 @@ export interface Evidence {
   isProgramAsPlanned(name: string, revision: number): boolean;
   /** Whether this entry names a Python that is now in another place, and otherwise the same. */
   isOnlyMoved(entry: Dependency, revision: number): boolean;
-  /** The last revision that an earlier release of acme planned, or -1 if there is none. */
-  readonly earlierUntil: number;
-  /** For a result of such an earlier release: whether all files that its call read were recorded. */
-  wasObserved(result: Pick<ResultInfo, "revision" | "endedMs">): boolean;
   /** The latest time at which any call of the run may have been running. */
   readonly activeUntilMs: number;
   readonly today: Today;
   /** The variables that the map's scripts name, and its interpreter, as they are today. */
   readonly settings: readonly ValueDependency[];
-  /** A random generator of which the calls of a revision without `streams` had copies. */
-  readonly copiedGenerator?: string | undefined;
   /** The files that a snapshot would have today. Undefined if there are too many. */
   listing(): Listing | undefined;
   readonly cwd: string;
@@ -86,8 +86,6 @@ export interface Evidence {
   readonly codeData: ReadonlySet<string>;
   /** The scripts that those of a command may run. */
   readonly helpers: ReadonlySet<string>;
-  /** Whether any call names a file or has read it. */
-  isKnownInput(path: string): boolean;
   /** Whether a path is one of acme's own files or a run's folder, and the calls' code does not name it. */
   readonly isAcmes: (path: string) => boolean;
   readonly pointers: Pointers;
@@ -127,7 +125,7 @@ export interface DesiredState {
     readonly ofFunction?: readonly string[] | undefined;
   };
   /** The files that a call names or needs, by its position. */
-  readonly groupsAt: (at: number) => readonly FileGroup[];
+  readonly listsAt: (at: number) => readonly SharedList[];
   /** By position, a path or pattern of `makes` that nothing matches. */
   readonly missingProducts: ReadonlyMap<number, string>;
   /** Why none of the calls to compute will be fully observed, if so. */

@@ -17,7 +17,7 @@
 // of call 1 is now invalid, but stays on disk until the new one replaces it.
 
 import { addTo, getOrInsert } from "@acme/runtime/values";
-import { type Acceptance, type FileGroup, isListedAtStart, keyOf } from "../model/dependency.js";
+import { type Acceptance, isListedAtStart, keyOf, type SharedList } from "../model/dependency.js";
 import { hasSameContent, isAbsent } from "../model/file-versions.js";
 import { taskIdAt } from "../model/match-calls.js";
 import { damageReason } from "../model/observations.js";
@@ -95,14 +95,14 @@ class Planner {
   readonly #grownLists = new Set<string>();
   readonly #gaps = new Set<string>();
   readonly #keptRevisions = new Set<number>();
-  /** All file groups, and whether a pending call uses each. */
-  readonly #groups = new Map<FileGroup, boolean>();
+  /** All shared lists, and whether a pending call uses each. */
+  readonly #lists = new Map<SharedList, boolean>();
   #unfinishedCount = 0;
   /** True if this plan changes the validity of any result. */
   #changesResults = false;
 
   constructor(current: CurrentState, desired: DesiredState) {
-    const { count, calls, code, update, shown, groupsAt } = desired;
+    const { count, calls, code, update, shown, listsAt } = desired;
     const { results, evidence } = current;
     this.#current = current;
     this.#desired = desired;
@@ -119,13 +119,13 @@ class Planner {
       hasLostAttempts,
       desired.hasCheckpoints,
     );
-    const groupsOf = (id: number) =>
-      this.#positions.has(id) ? groupsAt(this.#positions.get(id) as number) : [];
+    const listsOf = (id: number) =>
+      this.#positions.has(id) ? listsAt(this.#positions.get(id) as number) : [];
     const missingOf = (id: number) => desired.missingProducts.get(this.#positions.get(id) ?? -1);
     const reason = code.change ?? "made by an earlier version of the code";
     const gains = new Map<number, boolean>();
     this.#verdicts = new Verdicts(evidence, {
-      ...{ outputs: this.#outputs, updates: update, groupsOf, missingOf, shown },
+      ...{ outputs: this.#outputs, updates: update, listsOf, missingOf, shown },
       code: { ...code, reason },
       hasGainedCalls: (since) => getOrInsert(gains, since, () => this.#hasGainedCalls(since)),
     });
@@ -151,13 +151,13 @@ class Planner {
   }
 
   plan(): Plan {
-    const { calls, count, code, groupsAt } = this.#desired;
+    const { calls, count, code, listsAt } = this.#desired;
     const { revision } = this.#current;
     for (const [id, at] of this.#positions) {
       const isKept = this.#keepsResult(id);
       if (!isKept && count !== undefined) this.#pending.push(id);
-      for (const group of groupsAt(at))
-        this.#groups.set(group, !isKept || this.#groups.get(group) === true);
+      for (const list of listsAt(at))
+        this.#lists.set(list, !isKept || this.#lists.get(list) === true);
     }
     const { newVersions, hasOtherFiles } = this.#newVersions();
     // A generator may have calls left.
@@ -200,8 +200,8 @@ class Planner {
    */
   #hasStartState(): boolean {
     const { evidence, revision } = this.#current;
-    if ([...this.#groups.keys()].some(isListedAtStart)) return true;
-    return (this.#desired.gap ?? evidence.revisions.get(revision)?.snapshot) !== undefined;
+    if ([...this.#lists.keys()].some(isListedAtStart)) return true;
+    return (this.#desired.gap ?? evidence.revisionOf(revision)?.snapshot) !== undefined;
   }
 
   /** Decides whether a call keeps its result, and records the reasons in the plan. */
@@ -217,7 +217,7 @@ class Planner {
       if (wasValid) this.#changesResults = true;
       return false;
     }
-    // For a removed call, older releases of acme recorded only the last revision that included it.
+    // A journal line without a revision counts as recent, but no result is newer than its call's removal.
     const revision = Math.min(computedUnder(result), calls.returned.get(id) ?? Infinity);
     const subject = { ...subjectOf(id, result), revision };
     const findings = this.#verdicts.of(subject);
@@ -416,18 +416,18 @@ class Planner {
     const { evidence, hasNoFileTable } = this.#current;
     const newVersions = new Set<string>();
     let hasOtherFiles = false;
-    for (const [group, isPending] of this.#groups) {
-      const { listing, kind } = group;
-      for (const path of listing === undefined ? group.files : [...group.files, listing]) {
+    for (const [list, isPending] of this.#lists) {
+      const { listing, source } = list;
+      for (const path of listing === undefined ? list.files : [...list.files, listing]) {
         const latest = evidence.table.latest(path);
         const now = evidence.today.file(path);
         if (latest === undefined ? isAbsent(now) : hasSameContent(latest, now)) continue;
-        if (kind !== "needed" && this.#outputs.get(path) !== undefined) continue;
+        if (source !== "needed" && this.#outputs.get(path) !== undefined) continue;
         // Do not start tracking a file that appeared after the calls naming it were planned. Those calls
         // probably wrote it.
         const isFirst =
           latest === undefined &&
-          (hasNoFileTable || listing !== undefined || /needed|mentioned/.test(kind));
+          (hasNoFileTable || listing !== undefined || /needed|mentioned/.test(source));
         if (isPending || isFirst) newVersions.add(path);
         if (isPending && latest !== undefined) hasOtherFiles = true;
       }

@@ -5,7 +5,7 @@
 // Example: a call has read `recon-old/s01/lh.white`. It is doubtful if `SUBJECTS_DIR` was `recon-old` and no longer
 // is, or if it is now `recon-new` and `recon-new/s01/lh.white` exists.
 import { getOrInsert } from "@acme/runtime/values";
-import type { FileGroup, Today, ValueDependency } from "../model/dependency.js";
+import type { Coverage, SharedList, Today, ValueDependency } from "../model/dependency.js";
 import { nameOf } from "../model/file-names.js";
 
 /** The state of a pointer is the list of its places, joined by colons. */
@@ -17,8 +17,8 @@ export interface Pointers {
 }
 
 interface Reader {
-  readonly isFullyObserved: boolean;
-  readonly groups: readonly FileGroup[];
+  readonly coverage: Coverage;
+  readonly lists: readonly SharedList[];
   /** The paths that it has used. */
   places(): readonly string[];
 }
@@ -29,7 +29,7 @@ interface Surroundings {
   readonly cwd: string;
 }
 
-const groupSets = new WeakMap<FileGroup, ReadonlySet<string>>();
+const fileSets = new WeakMap<SharedList, ReadonlySet<string>>();
 
 /** The path and all folders above it, the deepest first. */
 const withAncestors = (path: string): string[] =>
@@ -45,7 +45,7 @@ export function leadsElsewhere(
   const added = paths.filter((path) => !oldPlaces.has(pointers.placeOf(path)));
   const dropped = new Set(oldPlaces);
   for (const path of paths) dropped.delete(pointers.placeOf(path));
-  if (!call.isFullyObserved && before !== "" && added.some((path) => path.startsWith(`${cwd}/`)))
+  if (call.coverage !== "all" && before !== "" && added.some((path) => path.startsWith(`${cwd}/`)))
     return true;
   // Many variables hold the project or a folder above it, and most of them belong to the login.
   const aroundProject = new Set(withAncestors(cwd));
@@ -54,12 +54,11 @@ export function leadsElsewhere(
       (one) => !aroundProject.has(one) && dropped.has(pointers.placeOf(one)),
     );
   const isArgument = (path: string) =>
-    call.groups.some((group) =>
-      getOrInsert(groupSets, group, () => new Set(group.files)).has(path),
-    );
+    call.lists.some((list) => getOrInsert(fileSets, list, () => new Set(list.files)).has(path));
   const isInArgument = (path: string) =>
-    call.groups.some(
-      ({ kind, listing = "" }) => kind === "folder" && `${path}/`.startsWith(listing.slice(0, -1)),
+    call.lists.some(
+      ({ source, listing = "" }) =>
+        source === "folder" && `${path}/`.startsWith(listing.slice(0, -1)),
     );
   return call.places().some((path) => {
     if (isArgument(path) || isInArgument(path)) return false;

@@ -37,7 +37,7 @@ interface RunView {
 export function isRestorable(subject: Subject, run: RunView): boolean {
   const { verdicts } = run;
   if (verdicts.of(subject).length > 0 || verdicts.isUnchecked(subject)) return false;
-  const { observations, earlierUntil } = run.evidence;
+  const { observations, revisionOf } = run.evidence;
   const own = observations.of(subject.id, subject.revision);
   const left = new Map(own.flatMap((one) => productsOf(one, run)));
   const isAsLeft = (path: string) => {
@@ -45,11 +45,12 @@ export function isRestorable(subject: Subject, run: RunView): boolean {
     return stamp !== undefined && verdicts.isAsToday(path, stamp);
   };
   if (![...left].every(([path, stamp]) => stamp === undefined || isAsLeft(path))) return false;
-  if (subject.revision > earlierUntil && verdicts.gapsOf(subject).length === 0) return true;
+  if (verdicts.coverageOf(subject) === "all") return true;
   // Its outputs are not all known, so whatever was written since may have replaced one.
+  const recorded = revisionOf(subject.revision)?.revision ?? subject.revision;
   const later = [subject.id, wholeRun]
     .flatMap((id) => observations.attempts.get(id) ?? [])
-    .filter(({ revision }) => revision > Math.max(subject.revision, earlierUntil));
+    .filter(({ revision }) => revision > recorded);
   return later.flatMap((one) => productsOf(one, run)).every(([path]) => isAsLeft(path));
 }
 

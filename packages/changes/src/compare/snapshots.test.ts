@@ -48,7 +48,7 @@ test.each([
 test("`needs` that is given afterwards does not hide a change of its files", () => {
   const run = finished({ hasTooManyFiles: true });
   run.edit("raw/b.csv=2");
-  run.groupsOf = (input) => [{ kind: "needed", files: [absolute(`raw/${input}.csv`)] }];
+  run.listsOf = (input) => [{ source: "needed", files: [absolute(`raw/${input}.csv`)] }];
   expect(run.plan().unchecked).toEqual([1]);
 });
 
@@ -60,8 +60,8 @@ test("ignored files do not count", () => {
 });
 
 test("`needs` replaces the snapshot", () => {
-  const groupsOf = (input: string) => [{ kind: "needed", files: [absolute(`raw/${input}.csv`)] }];
-  const run = finished({ groupsOf });
+  const listsOf = (input: string) => [{ source: "needed", files: [absolute(`raw/${input}.csv`)] }];
+  const run = finished({ listsOf });
   run.edit("config.yml=2, raw/c.csv, raw/b.csv=2");
   expect(run.verdicts()).toEqual(["outdated 1: raw/b.csv changed"]);
 });
@@ -94,9 +94,9 @@ test("a file that changes while calls run is a doubt the first time, and an outp
 });
 
 test("with too many files, results are unchecked unless they have `needs`", () => {
-  const groupsOf = (input: string) =>
-    input === "a" ? [{ kind: "needed", files: [absolute("raw/a.csv")] }] : [];
-  const run = finished({ hasTooManyFiles: true, groupsOf });
+  const listsOf = (input: string) =>
+    input === "a" ? [{ source: "needed", files: [absolute("raw/a.csv")] }] : [];
+  const run = finished({ hasTooManyFiles: true, listsOf });
   expect(run.plan({ update: true })).toMatchObject({ kept: 2, unchecked: [1] });
   expect(run.verdicts({ redoesDoubtful: true })).toEqual(["outdated 1: too many files to check"]);
 });

@@ -1,7 +1,7 @@
 // What each kind of dependency means for a result after an edit. Edits and entries have the short forms of
 // `fixtures/simulated-study.ts`.
 import { describe, expect, test } from "vitest";
-import { type FileGroup, folderListing } from "../model/dependency.js";
+import { folderListing, type SharedList } from "../model/dependency.js";
 import { runWithoutNames, SimulatedRun } from "./fixtures/simulated-run.js";
 import { absolute } from "./fixtures/simulated-study.js";
 
@@ -93,9 +93,9 @@ describe("a listed folder", () => {
   test("that an argument names is outdated by what the call may have picked", () => {
     const run = new SimulatedRun(["a"], files);
     const raw = absolute("raw");
-    run.groupsOf = (): FileGroup[] => [
+    run.listsOf = (): SharedList[] => [
       {
-        kind: "folder",
+        source: "folder",
         files: run.below(raw).map((name) => `${raw}/${name}`),
         listing: folderListing(raw),
       },

@@ -3,32 +3,31 @@
 //
 // A result depends on:
 // - what its call was seen to use, and what its process had kept from the import and from earlier calls;
-// - the files that its arguments, `needs` and its script name, unless it has read another version of them;
 // - the code, variables and software of its revision;
-// - the snapshot of nearby files (snapshots.ts), if its call was not fully observed;
+// - shared lists (shared-lists.ts), except for the files of which it has recorded a version itself: those that its
+//   arguments, `needs` and its script name, and those nearby if it was not fully observed;
 // - all of this for each attempt whose output it has read, or has found and left as it was.
 
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import {
+  type Coverage,
   type Dependency,
-  type FileGroup,
   isRead,
   keyOf,
-  type RevisionRecord,
+  type SharedList,
   type Today,
   type ValueDependency,
   variablesName,
 } from "../model/dependency.js";
-import { absentFile, type FileStamp, isAbsent, unknownFile } from "../model/file-versions.js";
+import { type FileStamp, unknownFile } from "../model/file-versions.js";
 import type { Attempt } from "../model/observations.js";
 import type { ObservationGap } from "../model/observed-lines.js";
 import { CallUses } from "./call-uses.js";
 import {
   type CallFacts,
   type Change,
-  fileChange,
   leavesOthers,
-  namedChange,
+  listedChange,
   observedChange,
 } from "./changes.js";
 import { Comparer, type Holder, type Viewpoint } from "./comparer.js";
@@ -39,7 +38,7 @@ import type { DesiredState, Evidence } from "./plan-types.js";
 import { leadsElsewhere } from "./pointers.js";
 import type { RunOutputs } from "./run-outputs.js";
 import { shadowFinder } from "./search-paths.js";
-import { nearbyEntries } from "./snapshots.js";
+import { isSingleFile, SharedLists } from "./shared-lists.js";
 
 /** A change, with the differences that the user accepts by accepting it. */
 export interface Finding extends Change {
@@ -61,7 +60,7 @@ interface MapFacts {
   readonly outputs: RunOutputs;
   readonly updates: boolean;
   /** The files that a call names, by its number. */
-  groupsOf(id: number): readonly FileGroup[];
+  listsOf(id: number): readonly SharedList[];
   /** A path or pattern of a call's `makes` that nothing matches today. */
   missingOf(id: number): string | undefined;
   readonly hasGainedCalls: (sinceRevision: number) => boolean;
@@ -71,7 +70,7 @@ interface MapFacts {
 }
 
 /** The state of judging one subject. */
-interface Inquiry extends CallFacts, Viewpoint, Pick<CallUses, "hasRead" | "hasOwnVersion"> {
+interface Inquiry extends CallFacts, Viewpoint, Pick<CallUses, "hasOwnVersion"> {
   readonly findings: Finding[];
 }
 
@@ -79,8 +78,8 @@ const none: readonly never[] = [];
 
 /**
  * Judges the results of one plan, and caches the comparisons that calls share. `#judge` goes through the kinds of
- * dependencies, with one `#judge…` method for each. `isEarlier` marks a result from an earlier release of acme, and
- * `isSource` an attempt that is judged for the sake of its outputs.
+ * dependencies, with one `#judge…` method for each. `isSource` marks an attempt that is judged for the sake of its
+ * outputs.
  */
 export class Verdicts {
   readonly #evidence: Evidence;
@@ -90,6 +89,7 @@ export class Verdicts {
   readonly #comparer: Comparer;
   readonly #edits: EditJudge;
   readonly #grownLists: GrownLists;
+  readonly #sharedLists: SharedLists;
   readonly #lists = new Map<string, readonly Dependency[]>();
   readonly #outputsRead = new Map<readonly Dependency[], readonly Dependency[]>();
 
@@ -107,6 +107,7 @@ export class Verdicts {
     this.#runFacts = { outputs, opened, shown, shadowed, isAcmes, pointers, today, cwd };
     const accepted = acceptances.filter(({ untilUpdate }) => !(untilUpdate && updates));
     this.#comparer = new Comparer(this.#surroundings, accepted);
+    this.#sharedLists = new SharedLists(evidence, outputs);
     this.#edits = new EditJudge(evidence, map.code);
     this.#grownLists = new GrownLists(evidence, this.#runFacts, map.hasGainedCalls);
   }
@@ -119,31 +120,29 @@ export class Verdicts {
   /** Why a result is not fully observed. Empty if it is. */
   gapsOf({ id, revision }: Pick<Subject, "id" | "revision">): readonly ObservationGap[] {
     const gaps = this.#evidence.observations.of(id, revision).flatMap((one) => one.gaps);
-    return [...gaps, ...[this.#recordOf(revision)?.gap ?? []].flat()];
+    return [...gaps, ...[this.#evidence.revisionOf(revision)?.gap ?? []].flat()];
   }
 
   /** Whether a result needs a snapshot, but had too many files around it. */
   isUnchecked(result: Subject): boolean {
-    const { snapshot } = this.#recordOf(result.revision) ?? {};
+    const { snapshot } = this.#evidence.revisionOf(result.revision) ?? {};
     if (snapshot === undefined || snapshot.files !== undefined) return false;
-    return this.#hasGaps(result, this.#attemptsOf(result)) && !this.#hasNeeds(result);
+    return this.coverageOf(result) === "none" && !this.#hasNeeds(result);
+  }
+
+  coverageOf(subject: Subject, attempts = this.#attemptsOf(subject)): Coverage {
+    const hasGaps = attempts.some(({ gaps }) => gaps.length > 0);
+    return hasGaps ? "none" : this.#evidence.coverageOf(subject);
   }
 
   #attemptsOf({ id, revision }: Subject): readonly Attempt[] {
     return this.#evidence.observations.of(id, revision);
   }
 
-  #hasGaps(subject: Subject, attempts: readonly Attempt[]): boolean {
-    if (attempts.some(({ gaps }) => gaps.length > 0)) return true;
-    return subject.revision <= this.#evidence.earlierUntil
-      ? !this.#evidence.wasObserved(subject)
-      : !!this.#recordOf(subject.revision)?.gap;
-  }
-
   /** Whether `needs` replaces the snapshot. Added later, it does so only if its files are older than the call. */
   #hasNeeds({ id, revision, endedMs }: Subject): boolean {
     const { table, today } = this.#evidence;
-    const needed = this.#map.groupsOf(id).filter(({ kind }) => kind === "needed");
+    const needed = this.#map.listsOf(id).filter(({ source }) => source === "needed");
     const isKnown = (path: string) => {
       const { from = Infinity, mtimeMs } = table.at(path, revision) ?? today.file(path);
       return from <= revision || mtimeMs <= endedMs;
@@ -166,8 +165,8 @@ export class Verdicts {
     const all = [...this.#evidence.observations.attempts.values()].flat();
     const attempts = all.filter((one) => one.revision === revision);
     const places = () => [...new Set(new CallUses(attempts, this.#evidence).places())];
-    const isFullyObserved = !this.#evidence.observations.hasGaps(revision);
-    return leadsElsewhere(pointer, { isFullyObserved, groups: [], places }, this.#runFacts);
+    const coverage = this.#evidence.observations.hasGaps(revision) ? "none" : "all";
+    return leadsElsewhere(pointer, { coverage, lists: [], places }, this.#runFacts);
   }
 
   /** The changes since an attempt, which its outputs therefore lack. */
@@ -229,27 +228,24 @@ export class Verdicts {
     { acceptedFor, isSource }: { readonly acceptedFor: Subject; readonly isSource: boolean },
   ): Finding[] {
     const { id, revision } = subject;
-    const isEarlier = revision <= this.#evidence.earlierUntil;
-    const hasGaps = this.#hasGaps(subject, attempts);
+    const coverage = this.coverageOf(subject, attempts);
     const uses = new CallUses(attempts, this.#evidence);
-    const groups = this.#map.groupsOf(id);
+    const lists = this.#map.listsOf(id);
     const needs = (path: string) =>
-      groups.some(({ kind, files }) => kind === "needed" && files.includes(path));
+      lists.some(({ source, files }) => source === "needed" && files.includes(path));
     const inquiry: Inquiry = {
       recorder: { id, revision, needs },
       accepted: this.#comparer.acceptedFor({ ...acceptedFor, revision }),
       findings: [],
-      groups,
-      isFullyObserved: !hasGaps && !isEarlier,
+      lists,
+      coverage,
       reads: () => uses.reads(),
       places: () => uses.places(),
-      mayGoBySize: (path, folder) => uses.mayGoBySize(path, folder, isEarlier),
-      hasRead: (path) => uses.hasRead(path),
+      mayGoBySize: (path, folder) => uses.mayGoBySize(path, folder, coverage),
       hasOwnVersion: (path) => uses.hasOwnVersion(path),
     };
     for (const attempt of attempts) this.#judgeObserved(attempt, inquiry, isSource);
-    // An earlier release observed the files that calls read, but not their listings.
-    for (const group of inquiry.groups) this.#judgeGroup(group, inquiry, !hasGaps);
+    for (const list of lists) this.#judgeList(list, inquiry);
     this.#judgeRevision(subject, inquiry);
     const missing = isSource ? undefined : this.#map.missingOf(id);
     if (missing !== undefined) {
@@ -258,10 +254,12 @@ export class Verdicts {
         observedChange(one, inquiry, this.#runFacts),
       );
     }
-    if (hasGaps || isEarlier)
-      this.#judgeSnapshot(subject, inquiry, { isEarlier, hasGaps, isSource });
+    if (coverage !== "all") {
+      for (const list of this.#sharedLists.standIns(revision, coverage, this.#hasNeeds(subject)))
+        if (!isSource || list.source !== "appeared") this.#judgeList(list, inquiry);
+    }
     const { findings } = inquiry;
-    if (!findings.some(({ isLoss }) => isLoss) || !uses.isAllGone(groups)) return findings;
+    if (!findings.some(({ isLoss }) => isLoss) || !uses.isAllGone(lists)) return findings;
     // The inputs of a call may be cleared away once its outputs exist, which are no worse for it.
     if (isSource) return findings.filter(({ isLoss }) => !isLoss);
     if (findings.some(({ differences }) => differences.some(leavesOthers))) return findings;
@@ -271,9 +269,9 @@ export class Verdicts {
   #judgeObserved(attempt: Attempt, inquiry: Inquiry, isSource: boolean): void {
     const { observations, scripts } = this.#evidence;
     const isNamed = (path: string) =>
-      inquiry.groups.some(
-        ({ kind, listing, files }) =>
-          kind !== "mentioned" && listing === undefined && files.includes(path),
+      inquiry.lists.some(
+        ({ source, listing, files }) =>
+          source !== "mentioned" && listing === undefined && files.includes(path),
       );
     const rule = (one: Difference) => {
       const [kind, name] = one.before;
@@ -283,8 +281,8 @@ export class Verdicts {
       if (isScript || (isIgnorable && this.#isIgnored(name) && !isNamed(name))) return undefined;
       if (isSource && (kind === "output" || kind === "declared")) return undefined;
       if (kind !== "named") return observedChange(one, inquiry, this.#runFacts);
-      const group = inquiry.groups.find(({ files }) => files.includes(name));
-      return group && namedChange(one, group, inquiry, this.#runFacts);
+      const list = inquiry.lists.find(({ files }) => files.includes(name));
+      return list && listedChange(one, list, inquiry, this.#runFacts);
     };
     const [used = none, ...shared] = observations.listsOf(attempt);
     this.#addFindings(this.#comparer.compare(used, inquiry), inquiry, rule);
@@ -307,27 +305,26 @@ export class Verdicts {
     return this.#evidence.isIgnored(path) && !this.#evidence.helpers.has(path);
   }
 
-  #judgeGroup(group: FileGroup, inquiry: Inquiry, hasKnownReads: boolean): void {
-    const { table, today } = this.#evidence;
+  #judgeList(list: SharedList, inquiry: Inquiry): void {
+    const { table, today, revisionOf } = this.#evidence;
     const { revision } = inquiry.recorder;
-    const { kind, files, listing } = group;
-    const isSingle = listing === undefined && files.length === 1;
+    const { source, files } = list;
     const [first = ""] = files;
-    if (isSingle && table.at(first, revision) === today.file(first)) return;
-    const entries = () =>
-      [...files, ...(listing === undefined ? [] : [listing])].flatMap((path): Dependency[] => {
-        const version = table.at(path, revision);
-        return version ? [[path === listing ? "contents" : "file", path, version]] : [];
-      });
-    const differences = isSingle
-      ? this.#comparer.compare(entries(), inquiry)
-      : this.#comparer.compareOnce(group, inquiry, entries);
-    const isIgnorable = kind === "folder" || kind === "glob" || kind === "mentioned";
+    if (isSingleFile(list) && table.at(first, revision) === today.file(first)) return;
+    const entries = this.#sharedLists.entriesOf(list, revision);
+    const differences = isSingleFile(list)
+      ? this.#comparer.compare(entries, inquiry)
+      : this.#comparer.compareOnce(entries, inquiry);
+    const isIgnorable = source === "folder" || source === "glob" || source === "mentioned";
     this.#addFindings(differences, inquiry, (one) => {
-      const [entryKind, path] = one.before;
-      if (inquiry.hasOwnVersion(path) || (isIgnorable && this.#isIgnored(path))) return undefined;
-      const isFullyObserved = entryKind === "contents" ? inquiry.isFullyObserved : hasKnownReads;
-      return namedChange(one, group, { ...inquiry, isFullyObserved }, this.#runFacts);
+      const [kind, path] = one.before;
+      if (kind !== "output" && inquiry.hasOwnVersion(path)) return undefined;
+      if (isIgnorable && this.#isIgnored(path)) return undefined;
+      const change = listedChange(one, list, inquiry, this.#runFacts);
+      if (!change || kind !== "nearby" || !revisionOf(revision)?.snapshot?.changed?.includes(path))
+        return change;
+      const reason = `${change.reason} while unobserved calls ran, and is no declared output`;
+      return { ...change, reason };
     });
   }
 
@@ -341,7 +338,7 @@ export class Verdicts {
       codeHash === undefined ? [] : [["version", "", codeHash]];
     const version = compare(getOrInsert(this.#lists, `version ${codeHash}`, ownVersion));
     const isEdit = ({ before: [kind] }: Difference) => kind === "module" || kind === "entries";
-    const settings = this.#recordOf(revision)?.settings ?? none;
+    const settings = this.#evidence.revisionOf(revision)?.settings ?? none;
     const edits =
       version.length > 0 || common.some(isEdit)
         ? this.#edits.reasonsFor(subject, settings, inquiry.accepted)
@@ -354,7 +351,7 @@ export class Verdicts {
       if (scripts.has(name) || (kind === "module" && edits?.code === undefined)) return undefined;
       if (kind === "module" && edits?.code) return outdated(edits.code);
       if (kind === "program" && isProgramAsPlanned(name, revision)) return undefined;
-      if (inquiry.isFullyObserved && this.#evidence.isOnlyMoved(one.before, revision))
+      if (inquiry.coverage === "all" && this.#evidence.isOnlyMoved(one.before, revision))
         return undefined;
       return observedChange(one, inquiry, this.#runFacts);
     };
@@ -374,79 +371,19 @@ export class Verdicts {
   #commonEntries(revision: number): readonly Dependency[] {
     return getOrInsert(this.#lists, `common ${revision}`, () => [
       ...(this.#evidence.observations.common.get(revision) ?? []),
-      ...(this.#recordOf(revision)?.settings ?? []),
+      ...(this.#evidence.revisionOf(revision)?.settings ?? []),
     ]);
   }
 
-  /**
-   * The settings that the same code has today but lacked in a revision: variables that were not set, and random
-   * streams.
-   */
+  /** The variables that the same code has today, but that were not set in a revision. */
   #newSettings(revision: number): readonly Dependency[] {
     return getOrInsert(this.#lists, `new ${revision}`, () => {
-      const known = this.#recordOf(revision)?.settings.map(keyOf);
-      const { settings, copiedGenerator } = this.#evidence;
-      return settings.flatMap(([kind, name]): Dependency[] => {
+      const known = this.#evidence.revisionOf(revision)?.settings.map(keyOf);
+      return this.#evidence.settings.flatMap(([kind, name]): Dependency[] => {
         if (known?.includes(`${kind} ${name}`) !== false) return [];
-        if (kind === "streams" && copiedGenerator) return [[kind, copiedGenerator, ""]];
         return kind === "variable" || kind === "pointer" ? [[kind, name, ""]] : [];
       });
     });
-  }
-
-  #judgeSnapshot(
-    subject: Subject,
-    inquiry: Inquiry,
-    { isEarlier, hasGaps, isSource }: Record<string, boolean>,
-  ): void {
-    const { observations, listing, cwd, scripts, codeData, isKnownInput, isIgnored, isAcmes } =
-      this.#evidence;
-    const { outputs } = this.#map;
-    const snapshot = this.#recordOf(inquiry.recorder.revision)?.snapshot;
-    if (snapshot === undefined) return;
-    if (!this.#hasNeeds(subject)) {
-      const entries = () => {
-        const modules = new Map(observations.modulesOf(inquiry.recorder.revision));
-        return nearbyEntries(snapshot, listing(), { outputs, cwd }).filter(([, path, stamp]) => {
-          if ([scripts, modules, codeData].some((code) => code.has(path))) return false;
-          if (isIgnored(path) || isAcmes(path) || path === this.#evidence.batchScript) return false;
-          return !isEarlier || (!isKnownInput(path) && (hasGaps || isAbsent(stamp)));
-        });
-      };
-      const key = getOrInsert(
-        this.#lists,
-        `nearby ${inquiry.recorder.revision} ${hasGaps}`,
-        entries,
-      );
-      this.#addFindings(this.#comparer.compareOnce(key, inquiry), inquiry, (one) => {
-        const [, path] = one.before;
-        if (inquiry.hasRead(path)) return undefined;
-        const change = fileChange("doubtful", one, this.#runFacts);
-        if (!snapshot.changed?.includes(path)) return change;
-        return {
-          ...change,
-          reason: `${change.reason} while unobserved calls ran, and is no declared output`,
-        };
-      });
-    }
-    if (isSource || isEarlier) return;
-    const entries = getOrInsert(this.#lists, "unattributed", () =>
-      observations.unattributed.map((path) => [
-        "output",
-        path,
-        outputs.get(path)?.stamp ?? absentFile,
-      ]),
-    );
-    this.#addFindings(this.#comparer.compareOnce(entries, inquiry), inquiry, (one) =>
-      isIgnored(one.before[1]) || isAcmes(one.before[1])
-        ? undefined
-        : observedChange(one, inquiry, this.#runFacts),
-    );
-  }
-
-  /** The revisions of earlier releases share the record that was made when this one first saw the run. */
-  #recordOf(revision: number): RevisionRecord | undefined {
-    return this.#evidence.revisions.get(Math.max(revision, this.#evidence.earlierUntil));
   }
 
   /** Applies a rule to differences, and adds a finding for the first of each origin and verdict. */

@@ -118,6 +118,9 @@ export function moveDependency(entry: Dependency, move: (path: string) => string
   return [kind, move(name), kind === "program" ? move(state) : state] as Dependency;
 }
 
+/** What was recorded of a call: `all` that it used, only the files that it `reads`, or `none` of it for certain. */
+export type Coverage = "all" | "reads" | "none";
+
 /** The state of everything now. Each answer stays the same during one plan. */
 export interface Today {
   /** With its hash, if that is needed to tell it from an earlier version. `absentFile` if there is none. */
@@ -135,10 +138,10 @@ export interface Today {
 }
 
 /**
- * Files that calls are known to depend on before they run. Many calls may share one group, and their states
- * are in the run's table of file versions, so that a million calls need not record a million lists.
+ * Files on which calls depend without having been seen to use them. Many calls may share one list, which is then stored
+ * and compared once, so that a million calls need not record a million lists.
  */
-export interface FileGroup {
+export interface SharedList {
   /**
    * - `named`: an argument names the file.
    * - `folder`: an argument names the folder that contains it.
@@ -146,17 +149,29 @@ export interface FileGroup {
    * - `needed`: it is declared with `needs`.
    * - `code`: it is not a script, but is named by a command's constant arguments or loaded with the function.
    * - `mentioned`: its name merely occurs in a script.
+   * - `snapshot`: it was near calls that were not fully observed.
+   * - `appeared`: one of those calls has made it, but it is not known which.
    */
-  readonly kind: "named" | "folder" | "glob" | "needed" | "code" | "mentioned";
-  /** Set if every call has this group, although each may use only some of its files. */
+  readonly source:
+    | "named"
+    | "folder"
+    | "glob"
+    | "needed"
+    | "code"
+    | "mentioned"
+    | "snapshot"
+    | "appeared";
+  /** Set if every call has this list, although each may use only some of its files. */
   readonly isCommon?: true;
   readonly files: readonly string[];
-  /** For a folder or glob, the key under which its list of file names is versioned. */
+  /** For a folder or glob, the key under which its file names are versioned. */
   readonly listing?: string | undefined;
+  /** Its dependencies. By default they are its files and listing, as the run's `FileTable` has them for a revision. */
+  readonly entries?: readonly Dependency[];
 }
 
-/** Whether a group is a glob or folder of all calls, which an earlier job may fill after a detached run's plan. */
-export const isListedAtStart = ({ isCommon, listing }: FileGroup): boolean =>
+/** Whether a list is a glob or folder of all calls, which an earlier job may fill after a detached run's plan. */
+export const isListedAtStart = ({ isCommon, listing }: SharedList): boolean =>
   isCommon === true && listing !== undefined;
 
 /** The key of the listing of a folder that an argument names. */

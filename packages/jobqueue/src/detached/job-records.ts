@@ -12,7 +12,7 @@ import type { JobQueueOptions } from "../cluster-options.js";
 import { type JobMark, slotName } from "../core/index.js";
 import type { JobRef } from "../drivers/driver.js";
 
-/** The record of a submitted job. Version 0.2.0 wrote only `ref` and `tag`. */
+/** The record of a submitted job. */
 export interface RecordedJob {
   readonly ref: JobRef;
   /** The tag that identifies the job in the queue. */

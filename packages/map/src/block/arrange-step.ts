@@ -26,7 +26,8 @@ import { labelledInputs } from "../inputs/labelled-inputs.js";
 import { loadAllCalls } from "../session/planning/plan-run.js";
 import { contentToken } from "../status/python-reader.js";
 import { callKeys } from "../stored/call-keys.js";
-import { getLegacyMap, pickledFunction } from "../stored/pickled-map.js";
+import { getFormerMap } from "../stored/migrations/former-map.js";
+import { pickledFunction } from "../stored/pickled-map.js";
 import { serializeCode } from "../stored/stored-code.js";
 import {
   asidePrefix,
@@ -56,9 +57,9 @@ export async function arrangeStep(request: ArrangeRequest): Promise<Arrangement>
   const isUnchanged =
     isSameCode(code, currentRun?.run.code.at(-1)) && currentRun?.run.inputs.sha256 === inputsHash;
   if (isUnchanged && displaced.length === 0) return unchanged;
-  const legacyInputs = getLegacyMap(fn)?.inputs;
-  const legacyKeys = legacyInputs && (await callKeys(legacyInputs));
-  const keys = (await callKeys(inputs)).map((key, at) => [key, legacyKeys?.[at] ?? key]);
+  const formerInputs = getFormerMap(fn)?.inputs;
+  const formerKeys = formerInputs && (await callKeys(formerInputs));
+  const keys = (await callKeys(inputs)).map((key, at) => [key, formerKeys?.[at] ?? key]);
   const candidates = await readCandidates(block, number, code);
   const choice = chooseRun({ number, keys, displaced }, candidates);
   if (!update && !choice?.hasAllCalls) {

@@ -159,9 +159,7 @@ async function finalizeRun(
       warn(submission, error as Error);
     }
   }
-  // Version 0.2.0 recorded the start of the command in the run folder, as `-then`.
-  if (!request?.thenCommand || (locatedRun !== undefined && readRecord(locatedRun, "-then")))
-    return report;
+  if (!request?.thenCommand) return report;
   const hasClaimed = await claimThenCommand(submission);
   if (hasClaimed)
     await runThenCommand({ ...request, ...locatedRun }, end, locatedRun !== undefined);

@@ -1,6 +1,6 @@
 // Collects the files that calls are known to depend on before they run: files and folders named by their
-// arguments, and declared files. Since many calls may share many files, these are kept in groups, and each
-// group is inspected once. The plan decides whether they have changed.
+// arguments, and declared files. Since many calls may share many files, these are kept in lists, and each
+// list is inspected once. The plan decides whether they have changed.
 
 import { hash } from "node:crypto";
 import { join, relative } from "node:path";
@@ -8,12 +8,12 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { type FilePattern, filesNamedBy, filesOf, tinyglobby } from "@acme/calls";
 import {
   type CallList,
-  type FileGroup,
   type FileSurvey,
   filesInFolder,
   folderListing,
   type Observations,
   rerunLimits,
+  type SharedList,
   stampFrom,
   statOf,
   taskIdAt,
@@ -56,19 +56,19 @@ export class NamedFiles {
   readonly products = new Map<number, readonly FilePattern[]>();
   /** Folders that are not watched, because they have too many files. */
   readonly largeFolders = new Set<string>();
-  readonly groups = new Set<FileGroup>();
+  readonly lists = new Set<SharedList>();
   readonly #map: MapDefinition & { readonly cwd: string };
   readonly #inspection: FileInspection;
   readonly #codePaths: ReadonlySet<string>;
   /** Matches the files that a batch script visibly writes. Undefined for any other map. */
   readonly #isWrittenByScript: ((path: string) => boolean) | undefined;
-  /** The groups that every call depends on. */
-  #commonGroups: readonly FileGroup[] = [];
-  /** The per-call groups, by position. */
-  readonly #groupsByCall = new Map<number, readonly FileGroup[]>();
-  /** The group for each path. The value is undefined for a folder that is not watched. */
-  readonly #groupByPath = new Map<string, FileGroup | undefined>();
-  readonly #groupByPattern = new Map<string, FileGroup>();
+  /** The lists that every call depends on. */
+  #commonLists: readonly SharedList[] = [];
+  /** The per-call lists, by position. */
+  readonly #listsByCall = new Map<number, readonly SharedList[]>();
+  /** The list for each path. The value is undefined for a folder that is not watched. */
+  readonly #listByPath = new Map<string, SharedList | undefined>();
+  readonly #listByPattern = new Map<string, SharedList>();
   #folderFilesLeft: number = rerunLimits.folderFiles;
 
   constructor(map: MapDefinition & { readonly cwd: string }, inspection: FileInspection) {
@@ -91,19 +91,19 @@ export class NamedFiles {
     // A command sees only the arguments that appear in its command line.
     const shared = commandSpec(fn) === undefined ? inputs.shared : this.#inspection.code.folders;
     const values = count > 0 ? shared : [];
-    const namedGroups = this.#namedGroups({ values, folder: cwd, log: undefined, makes: [] });
-    this.#commonGroups = this.#sharedGroups([...namedGroups, ...this.#globGroups()]);
-    for (const group of this.#commonGroups) this.groups.add(group);
+    const namedLists = this.#namedLists({ values, folder: cwd, log: undefined, makes: [] });
+    this.#commonLists = this.#sharedLists([...namedLists, ...this.#globLists()]);
+    for (const list of this.#commonLists) this.lists.add(list);
     const filesAt = makeCallFileLister(this.#map, { seed: run.seed ?? 0, outputDir: paths.folder });
     for (let at = 0; at < count; at++) {
       const id = taskIdAt(calls, at);
       const call = filesAt(at, id);
       const needs = call.needs.map((pattern) =>
-        this.#neededGroup(pattern, neededFiles.list(pattern, id)),
+        this.#neededList(pattern, neededFiles.list(pattern, id)),
       );
-      const callGroups = [...needs, ...this.#namedGroups(call)];
-      if (callGroups.length > 0) this.#groupsByCall.set(at, callGroups);
-      for (const group of callGroups) this.groups.add(group);
+      const callLists = [...needs, ...this.#namedLists(call)];
+      if (callLists.length > 0) this.#listsByCall.set(at, callLists);
+      for (const list of callLists) this.lists.add(list);
       if (call.makes.length > 0) this.products.set(at, call.makes);
       // File access is synchronous, so yield regularly to let Ctrl-C be handled.
       if (at % rerunLimits.filesPerTurn === 0) await nextTurn();
@@ -111,57 +111,59 @@ export class NamedFiles {
     return neededFiles;
   }
 
-  readonly groupsAt = (at: number): readonly FileGroup[] => {
-    const callGroups = this.#groupsByCall.get(at);
-    return callGroups === undefined ? this.#commonGroups : [...callGroups, ...this.#commonGroups];
+  readonly listsAt = (at: number): readonly SharedList[] => {
+    const callLists = this.#listsByCall.get(at);
+    return callLists === undefined ? this.#commonLists : [...callLists, ...this.#commonLists];
   };
 
-  /** Merges individual files into one group, which is compared once for all calls. */
-  #sharedGroups(namedGroups: readonly FileGroup[]): FileGroup[] {
+  /** Merges individual files into one list, which is compared once for all calls. */
+  #sharedLists(namedLists: readonly SharedList[]): SharedList[] {
     const { survey, code } = this.#inspection;
-    const files = namedGroups.flatMap(({ kind, files: paths }) => (kind === "named" ? paths : []));
+    const files = namedLists.flatMap(({ source, files: paths }) =>
+      source === "named" ? paths : [],
+    );
     const { mentioned = [] } = code;
     for (const path of mentioned) survey.lookAt(path);
     // What a command names is hashed whole, but its calls identify an image far more cheaply.
     const images = code.data.filter((path) => path.endsWith(".sif"));
     for (const path of images) survey.lookAt(path);
-    const groups: FileGroup[] = [
+    const lists: SharedList[] = [
       {
-        kind: "code",
+        source: "code",
         files: code.data.filter((path) => images.includes(path) || survey.lookAtNamed(path)),
       },
-      { kind: "named", files },
-      { kind: "mentioned", files: mentioned },
+      { source: "named", files },
+      { source: "mentioned", files: mentioned },
     ];
-    const folders = namedGroups.filter(({ listing }) => listing !== undefined);
-    const nonEmptyGroups = [...groups.filter((group) => group.files.length > 0), ...folders];
-    // A folder's group may also be a call's own, for which all its files count.
-    return nonEmptyGroups.map((group) => ({ ...group, isCommon: true }));
+    const folders = namedLists.filter(({ listing }) => listing !== undefined);
+    const nonEmptyLists = [...lists.filter((list) => list.files.length > 0), ...folders];
+    // A folder's list may also be a call's own, for which all its files count.
+    return nonEmptyLists.map((list) => ({ ...list, isCommon: true }));
   }
 
-  #namedGroups({ values, folder, log, makes }: Omit<DeclaredPaths, "needs">): FileGroup[] {
-    const groups = new Set<FileGroup>();
+  #namedLists({ values, folder, log, makes }: Omit<DeclaredPaths, "needs">): SharedList[] {
+    const lists = new Set<SharedList>();
     const addIfWatched = (path: string) => {
       const isOutput = path === log || makes.some((one) => one.path === path);
-      const group = isOutput || this.#codePaths.has(path) ? undefined : this.#getPathGroup(path);
-      return group !== undefined && groups.add(group).size > 0;
+      const list = isOutput || this.#codePaths.has(path) ? undefined : this.#getPathList(path);
+      return list !== undefined && lists.add(list).size > 0;
     };
     for (const value of values) filesNamedBy(value, folder, addIfWatched);
-    return [...groups];
+    return [...lists];
   }
 
-  #getPathGroup(path: string): FileGroup | undefined {
-    if (this.#groupByPath.has(path)) return this.#groupByPath.get(path);
+  #getPathList(path: string): SharedList | undefined {
+    if (this.#listByPath.has(path)) return this.#listByPath.get(path);
     const stats = statOf(path);
-    if (stats?.isDirectory()) return this.#groupByPath.set(path, this.#folderGroup(path)).get(path);
+    if (stats?.isDirectory()) return this.#listByPath.set(path, this.#folderList(path)).get(path);
     const stamp = stats?.isFile() ? stampFrom(path, stats) : undefined;
     if (!this.#inspection.survey.lookAtNamed(path, stamp)) return undefined;
-    const group = { kind: "named", files: [path] } as const;
-    this.#groupByPath.set(path, group);
-    return group;
+    const list = { source: "named", files: [path] } as const;
+    this.#listByPath.set(path, list);
+    return list;
   }
 
-  #folderGroup(folder: string): FileGroup | undefined {
+  #folderList(folder: string): SharedList | undefined {
     // Skip folders such as `.` and `/` that contain the whole project, whose logs and notes change
     // constantly.
     const holdsProject = `${this.#map.cwd}/`.startsWith(join(folder, "/"));
@@ -169,27 +171,27 @@ export class NamedFiles {
     if (holdsProject || isOutput || statOf(join(folder, ".acme"))) return undefined;
     // The files of other programs come and go there.
     if (((statOf(folder)?.mode ?? 0) & tempFolderMode) === tempFolderMode) return undefined;
-    return this.#listedGroup("folder", folder, filesInFolder(folder));
+    return this.#listOfNames("folder", folder, filesInFolder(folder));
   }
 
-  /** Returns one group for each folder with globs, unless that folder is already watched as a whole. */
-  #globGroups(): FileGroup[] {
+  /** Returns one list for each folder with globs, unless that folder is already watched as a whole. */
+  #globLists(): SharedList[] {
     const byFolder = new Map<string, string[]>();
     for (const { folder, pattern } of this.#inspection.code.globs ?? [])
       addTo(byFolder, folder, pattern);
     return [...byFolder].flatMap(([folder, patterns]) => {
-      if (this.#groupByPath.get(folder) !== undefined) return [];
+      if (this.#listByPath.get(folder) !== undefined) return [];
       const names = patterns.flatMap((pattern) => globMatches(folder, pattern));
-      return this.#listedGroup("glob", folder, [...new Set(names)].sort()) ?? [];
+      return this.#listOfNames("glob", folder, [...new Set(names)].sort()) ?? [];
     });
   }
 
   /** @param listedNames - names relative to the folder; undefined if there are too many */
-  #listedGroup(
-    kind: "folder" | "glob",
+  #listOfNames(
+    source: "folder" | "glob",
     folder: string,
     listedNames: readonly string[] | undefined,
-  ): FileGroup | undefined {
+  ): SharedList | undefined {
     const { survey } = this.#inspection;
     const names = listedNames?.filter((name) => !this.#isWrittenByScript?.(join(folder, name)));
     if (names === undefined || names.length > this.#folderFilesLeft) {
@@ -203,12 +205,12 @@ export class NamedFiles {
     for (const path of files) survey.lookAt(path);
     const listing = folderListing(folder);
     survey.present.set(listing, { bytes: names.length, mtimeMs: 0, names });
-    return { kind, files, listing };
+    return { source, files, listing };
   }
 
-  #neededGroup({ path }: FilePattern, files: readonly string[]): FileGroup {
-    const cachedGroup = this.#groupByPattern.get(path);
-    if (cachedGroup !== undefined) return cachedGroup;
+  #neededList({ path }: FilePattern, files: readonly string[]): SharedList {
+    const cachedList = this.#listByPattern.get(path);
+    if (cachedList !== undefined) return cachedList;
     const { survey } = this.#inspection;
     for (const file of files) survey.lookAtNamed(file);
     const listing = files[0] === path ? undefined : `${path}/`;
@@ -216,9 +218,9 @@ export class NamedFiles {
       const sha256 = hash("sha256", files.map((file) => relative(path, file)).join("\0"));
       survey.present.set(listing, { bytes: files.length, mtimeMs: 0, sha256 });
     }
-    const group = { kind: "needed", files, listing } as const;
-    this.#groupByPattern.set(path, group);
-    return group;
+    const list = { source: "needed", files, listing } as const;
+    this.#listByPattern.set(path, list);
+    return list;
   }
 
   /** Returns, by position, a declared output that nothing matches for each finished call that has one. */
@@ -246,8 +248,8 @@ export class NamedFiles {
 
   /** The files that all calls name, and that each checks when it starts. Empty if there are too many. */
   get sharedFiles(): readonly string[] {
-    const files = this.#commonGroups.flatMap(({ kind, files }) =>
-      kind === "named" || kind === "code" ? files : [],
+    const files = this.#commonLists.flatMap(({ source, files }) =>
+      source === "named" || source === "code" ? files : [],
     );
     return files.length <= rerunLimits.sharedFilesPerCall ? files : [];
   }

@@ -26,7 +26,6 @@ import { orElse } from "@acme/runtime/values";
 import { commandSpec } from "../command/command.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { displayPath } from "./call-files.js";
-import { hasStreams } from "./copied-generators.js";
 import { describePython } from "./moved-python.js";
 import { pointerVariables } from "./pointer-variables.js";
 
@@ -84,6 +83,16 @@ function localeEntry({ LC_ALL = "", LC_COLLATE = "" }: NodeJS.ProcessEnv): Value
     "=locale (LC_ALL or LC_COLLATE)",
     hash("sha256", LC_ALL || LC_COLLATE).slice(0, 16),
   ];
+}
+
+/**
+ * Whether each call gets its own random stream. That holds for Python functions, except in joblib's calls, on Dask's
+ * workers, and if the stored pickle of the function has no streams.
+ */
+export function hasStreams({ fn, options }: MapInFolder): boolean {
+  if (getPythonInfo(fn) === undefined || typeof options.python !== "string") return false;
+  const pickled = getPickled(fn);
+  return pickled === undefined || pickled.streams !== undefined;
 }
 
 function namedSettings(

@@ -2,7 +2,7 @@
 // them.
 import { inspect } from "node:util";
 import { publishBytes } from "@acme/hdf5";
-import { privateFile, type RunPaths, sessionsIn, unstoredFlags } from "@acme/runs";
+import { privateFile, type RunPaths } from "@acme/runs";
 import { type Frontend, type MapOptionWith, mapOptions, spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { readJson } from "../status/records.js";
@@ -43,18 +43,17 @@ export const storeDetachOptions = (
   publishBytes(paths.detachOptions, [Buffer.from(JSON.stringify(options))], privateFile);
 
 /** Fills in missing options from the last submission. Also returns a note on which were reused or could not be. */
-export async function withEarlierOptions(
+export function withEarlierOptions(
   paths: RunPaths,
   requested: DetachOnlyOptions,
   frontend: Frontend,
-): Promise<{ readonly options: DetachOnlyOptions; readonly note: string | undefined }> {
+): { readonly options: DetachOnlyOptions; readonly note: string | undefined } {
   // Do not reuse another user's options: their `thenCommand` would run under the current user's account.
   const owner = findOtherOwner([paths.detachOptions]);
   if (owner !== undefined)
     return { options: requested, note: `not taken over from ${owner}: the options for detaching` };
   const storedOptions = readJson<DetachOnlyOptions>(paths.detachOptions);
-  if (storedOptions === undefined)
-    return { options: requested, note: await lostOptionsWarning(paths, requested) };
+  if (storedOptions === undefined) return { options: requested, note: undefined };
   const names = storedOptionNames.filter(
     (name) => requested[name] === undefined && Boolean(storedOptions[name]),
   );
@@ -63,16 +62,4 @@ export async function withEarlierOptions(
   const text = names.map((name) => `${spell(name)} ${inspect(storedOptions[name])}`).join(", ");
   const reusedOptions = Object.fromEntries(names.map((name) => [name, storedOptions[name]]));
   return { options: { ...reusedOptions, ...definedOnly(requested) }, note: `as before: ${text}` };
-}
-
-/** Returns a warning about options that an earlier release was given but did not store. */
-async function lostOptionsWarning(
-  paths: RunPaths,
-  requested: DetachOnlyOptions,
-): Promise<string | undefined> {
-  const missing = storedOptionNames.filter((name) => requested[name] === undefined);
-  const flags = missing.map((name) => spellingFor("shell")(name));
-  const lostFlags = unstoredFlags(await sessionsIn(paths.provenance), flags);
-  if (lostFlags.length === 0) return undefined;
-  return `WARNING: an earlier version has not stored ${lostFlags.join(" and ")}; to keep it, cancel and give it again`;
 }

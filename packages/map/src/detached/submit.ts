@@ -110,7 +110,7 @@ export async function detachRun(
   let submitted: SubmittedRun;
   try {
     const { options: detachOptions, note } = isResumed
-      ? await withEarlierOptions(folder.paths, requestedOptions, options.advice)
+      ? withEarlierOptions(folder.paths, requestedOptions, options.advice)
       : { options: requestedOptions, note: undefined };
     for (const text of [...startLines(definition, folder), ...(note ? [note] : [])]) print(text);
     await folder.checkRestorable();
@@ -336,7 +336,7 @@ function createSubmission(
   const inJob =
     coordinator !== "here" && getRunJobs({ ...run, inJob: false })?.mayCoordinate === true;
   const scriptFields = { outcomeJob: script?.outcomeJob, leftOut: skipped.size || undefined };
-  return { ...run, inJob, inAnyJob: inJob, ...scriptFields, startsWaiting: true };
+  return { ...run, inJob, ...scriptFields, startsWaiting: true };
 }
 
 function createRequest(

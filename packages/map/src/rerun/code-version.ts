@@ -69,9 +69,9 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
   ];
   const changes = [...ofFunction, ...describeEdits(files.scripts)];
   const latestVersion = acceptedVersions.at(-1);
-  const legacyHash = code.formerParts && hashWithScripts(code.formerHash as string, request);
+  const formerHash = code.formerParts && hashWithScripts(code.formerHash as string, request);
   const matchingVersion = acceptedVersions.findLast(({ sha256, alias = sha256 }) =>
-    [sha256, alias].some((one) => one === hash || one === legacyHash),
+    [sha256, alias].some((one) => one === hash || one === formerHash),
   );
   const version = (changes.length === 0 ? latestVersion : matchingVersion)?.sha256 ?? hash;
   const isSame = version === latestVersion?.sha256;

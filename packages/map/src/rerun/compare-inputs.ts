@@ -13,12 +13,12 @@ import { referencesAt, sharedReferences } from "../inputs/labelled-inputs.js";
 import { range } from "../inputs/ranges.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { callKeys } from "../stored/call-keys.js";
+import { getFormerMap } from "../stored/migrations/former-map.js";
 import {
   describeArgumentChange,
   type PickledPair,
   partialCompareWarning,
 } from "../stored/pickled-changes.js";
-import { getLegacyMap } from "../stored/pickled-map.js";
 import { inputsToCompare } from "../stored/restore-run.js";
 import type { EarlierArguments } from "./config-arguments.js";
 import { usedPartOfArguments } from "./used-fields.js";
@@ -92,18 +92,18 @@ export async function compareInputs(
   const usedKeys = usedPart && storedInputs && (await callKeys(storedInputs, usedPart));
   const revision = run.revision ?? 0;
   const storedCalls = { ...calls, keys: earlierKeys, movedKeys, usedKeys, revision };
-  const legacyInputs = getLegacyMap(fn)?.inputs;
+  const formerInputs = getFormerMap(fn)?.inputs;
   const otherKeys =
     earlier && storedInputs
       ? await keysWithEarlier(inputs, storedInputs, earlier)
-      : (legacyInputs ?? usedPart) && (await callKeys(legacyInputs ?? inputs, usedPart));
+      : (formerInputs ?? usedPart) && (await callKeys(formerInputs ?? inputs, usedPart));
   const matched = matchCalls(storedCalls, keys, otherKeys);
   const differences = describeDifferences(matched, hasCountChanged ? countsText : undefined);
   if (differences.length > 0 && storedInputs) {
     // Python values are identified by references, whose format differs between releases. Compare them in
     // the format that the stored run uses.
     const comparableInputs =
-      pickled?.before.format === pickled?.now.format ? inputs : (legacyInputs ?? inputs);
+      pickled?.before.format === pickled?.now.format ? inputs : (formerInputs ?? inputs);
     const changes = await sharedChanges(storedInputs, comparableInputs, pickled);
     const sides = { before: storedInputs, now: comparableInputs, storedRun, pickled };
     if (changes.length === 0) changes.push(...describeReplacedInput(sides, matched));

@@ -5,11 +5,11 @@ import {
   absentFile,
   closeSnapshot,
   type Evidence,
-  type FileGroup,
   hasSameSizeAndTime,
   type Observations,
   type ObservedLine,
   type Output,
+  type SharedList,
   snapshotBefore,
   stampOf,
   wholeRun,
@@ -27,7 +27,7 @@ export interface EndedCalls {
   /** Whether `makes` or the text of a batch script names a path as an output. */
   isDeclared(path: string): boolean;
   /** The input files that the arguments and the text of a batch script name. */
-  readonly groups: ReadonlySet<FileGroup>;
+  readonly lists: ReadonlySet<SharedList>;
 }
 
 export function linesAfterCalls(ended: EndedCalls): ObservedLine[] {
@@ -92,8 +92,8 @@ function endSnapshot(ended: EndedCalls): Output[] {
   // An index points into a glob of inputs, so a file that appears there changes what it means.
   const inputs = new Set(start.files.flatMap(([path]) => (isOutput(path) ? [] : path)));
   const listed = new Set(
-    [...ended.groups].flatMap(({ kind, files }) =>
-      kind === "glob" && files.some((path) => inputs.has(path)) ? files : [],
+    [...ended.lists].flatMap(({ source, files }) =>
+      source === "glob" && files.some((path) => inputs.has(path)) ? files : [],
     ),
   );
   return outputs.filter(

@@ -3,9 +3,9 @@
 import {
   type CallsByReason,
   countCalls,
-  type FileGroup,
   firstOf,
   planText,
+  type SharedList,
   taskIdAt,
 } from "@acme/changes";
 import type { RunFile } from "@acme/runs";
@@ -127,9 +127,9 @@ function scriptCallStates({ plan, calls }: Comparison): NonNullable<UpdatePlan["
 
 function describeWatched(map: MapInFolder, { codeFiles, files }: Comparison): string[] {
   const { observations, settings } = files.evidence;
-  const groups = [...files.named.groups];
-  const countFiles = (kind: FileGroup["kind"]) =>
-    new Set(groups.flatMap((group) => (group.kind === kind ? group.files : []))).size;
+  const lists = [...files.named.lists];
+  const countFiles = (source: SharedList["source"]) =>
+    new Set(lists.flatMap((list) => (list.source === source ? list.files : []))).size;
   const common = [...settings, ...[...observations.common.values()].flat()];
   const countCommon = (kind: string) =>
     new Set(common.flatMap((one) => (one[0] === kind ? one[1] : []))).size;
@@ -149,7 +149,7 @@ function describeWatched(map: MapInFolder, { codeFiles, files }: Comparison): st
     codeFileCount === 0 ? codeLabel : `code with ${pluralize(codeFileCount, "file")}`,
     ...countIfAny(countFiles("named"), "input file"),
     ...countIfAny(
-      groups.filter(({ kind }) => kind === "folder" || kind === "glob").length,
+      lists.filter(({ source }) => source === "folder" || source === "glob").length,
       "input folder",
     ),
     ...countIfAny(countFiles("needed"), "needed file"),

@@ -14,22 +14,16 @@ import {
   isFileDependency,
   type Listing,
   type MatchedCalls,
-  mayBeCredential,
   type Observations,
   type ObservedLine,
   type ResultInfo,
   rerunLimits,
-  softwareVersion,
   statOf,
   taskIdAt,
-  variableState,
 } from "@acme/changes";
 import {
-  adoptEarlierResults,
-  adoptUnrecorded,
   currentRunParts,
   type FileRecord,
-  lastEarlierRevision,
   type Move,
   moveBetween,
   readObservations,
@@ -38,11 +32,10 @@ import {
 } from "@acme/runs";
 import picomatch from "picomatch";
 import { commandSpec } from "../command/command.js";
-import { acmeFileTest, codeText } from "../dependencies/acme-files.js";
+import { acmeFileTest } from "../dependencies/acme-files.js";
 import { displayPath, type NeededFiles } from "../dependencies/call-files.js";
 import { type CodeFiles, hashedFiles } from "../dependencies/code-files.js";
 import type { MapConfigs } from "../dependencies/configs.js";
-import { copiedGenerator } from "../dependencies/copied-generators.js";
 import { MovedPython } from "../dependencies/moved-python.js";
 import { NamedFiles } from "../dependencies/named-files.js";
 import { listNearby, nearbyRoots } from "../dependencies/nearby-files.js";
@@ -50,11 +43,10 @@ import { runsStoredModules } from "../dependencies/python-files.js";
 import { type MapSettings, mapSettings } from "../dependencies/settings.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { programState } from "../options/program-state.js";
-import { adoptedSettings } from "../stored/pickled-map.js";
-import { storedCommand } from "../stored/stored-code.js";
 import { argumentsByCall } from "./config-arguments.js";
 import { linesAfterCalls } from "./ended-calls.js";
 import { arrayFacts, growthCheck } from "./list-facts.js";
+import { adoptedLines, migratedEvidence } from "./migrations/evidence.js";
 import { ModuleEdits } from "./module-edits.js";
 import { isProgramAsPlanned, lookAtToday } from "./today.js";
 import { assertQuickToHash } from "./view-limits.js";
@@ -86,7 +78,7 @@ export interface RunFiles {
   readonly parsed: readonly string[];
   readonly evidence: Evidence;
   /** The file-related fields of the plan's `DesiredState`. */
-  readonly ofMap: Pick<DesiredState, "groupsAt" | "missingProducts" | "shown">;
+  readonly ofMap: Pick<DesiredState, "listsAt" | "missingProducts" | "shown">;
   /** What no worker has recorded. The process that owns the run must record it. */
   readonly unrecorded: readonly ObservedLine[];
 }
@@ -107,8 +99,11 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   const needed = await named.inspectCallFiles(storedRun, calls);
   const settings = mapSettings(map, [...code.scripts, ...(code.helpers ?? [])]);
   const runParts = await currentRunParts(observations.entries());
-  const inspection = { observations, earlierGaps, survey, named, settings, runParts };
-  const evidence = buildEvidence(request, inspection);
+  const stored = buildEvidence(request, { observations, survey, settings, runParts });
+  const evidence = migratedEvidence(request, stored, {
+    earlierGaps,
+    namedFiles: () => [...named.lists].flatMap(({ files }) => files),
+  });
   const revision = storedRun.run.revision ?? 0;
   const ended = {
     record,
@@ -119,11 +114,9 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
     listing: evidence.listing,
   };
   const unrecorded = [
-    ...(await adoptEarlierResults(request, evidence, presentState(request.storedRun))),
-    ...adoptedSettings(map.fn, results.values(), cwd),
-    ...adoptUnrecorded(request, evidence, () => codeText(map, { ...code, helpers: [] })),
+    ...(await adoptedLines(request, evidence)),
     ...(request.hasEndedCalls
-      ? linesAfterCalls({ ...ended, isDeclared: named.declaredOutputs(), groups: named.groups })
+      ? linesAfterCalls({ ...ended, isDeclared: named.declaredOutputs(), lists: named.lists })
       : []),
   ];
   for (const line of unrecorded) observations.add(line);
@@ -131,7 +124,7 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   if (map.comparison === "view") assertQuickToHash(survey, record);
   await survey.hashDoubtful(request.hashOnWorkers);
   const ofMap = {
-    groupsAt: named.groupsAt,
+    listsAt: named.listsAt,
     missingProducts: named.missingProducts((at) => results.has(taskIdAt(calls, at))),
     shown: (path: string) => displayPath(path, cwd),
   };
@@ -174,33 +167,29 @@ export function makeMover(cwd: string): (from: string) => Move | undefined {
   };
 }
 
-interface Inspection extends Pick<RunFiles, "survey" | "named" | "settings"> {
+interface Inspection extends Pick<RunFiles, "survey" | "settings"> {
   readonly observations: Observations;
-  readonly earlierGaps: ReadonlySet<number>;
   readonly runParts: ReadonlyMap<string, string>;
 }
 
 function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence {
   const { map, storedRun, record, code, configs, activeUntilMs } = request;
-  const { observations, earlierGaps, survey, named, settings, runParts } = inspection;
+  const { observations, survey, settings, runParts } = inspection;
   const { run, paths } = storedRun;
   const { cwd } = map;
   const isIgnored = ignoreMatcher(map.options.ignore ?? run.ignore, cwd);
   const isAcmes = acmeFileTest(map, paths, code);
   const storedModules = runsStoredModules(map) ? new Map(record.watched?.sources) : undefined;
-  const observedSinceMs = record.watched?.observedSinceMs ?? Infinity;
   const { program = programState() } = map;
   const { scripts } = code;
   const movedPython = new MovedPython({ ...settings, map, record, observations, scripts });
   const sources = { survey, record, settings, configs, program, storedModules, runParts };
   const today = lookAtToday({ ...sources, movedPython });
   let nearby: { readonly listing: Listing | undefined } | undefined;
-  let namedPaths: ReadonlySet<string> | undefined;
   return {
     ...{
       table: record.table,
       observations,
-      revisions: record.revisions,
       activeUntilMs,
       cwd,
       isIgnored,
@@ -211,9 +200,8 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
       return record.acceptances;
     },
     codeAt: (revision) => run.code.findLast((one) => (one.revision ?? 0) <= revision)?.sha256,
-    earlierUntil: run.code.length === 0 ? -1 : lastEarlierRevision(run),
-    wasObserved: ({ revision, endedMs }) =>
-      !earlierGaps.has(revision) && endedMs >= observedSinceMs,
+    revisionOf: (revision) => record.revisions.get(revision),
+    coverageOf: ({ revision }) => (record.revisions.get(revision)?.gap ? "none" : "all"),
     today,
     batchScript: commandSpec(map.fn)?.script?.path,
     array: arrayFacts(request),
@@ -233,7 +221,6 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
       isProgramAsPlanned(name, settings, record.revisions.get(revision)),
     isOnlyMoved: movedPython.isOnlyMoved,
     settings: [...settings.entries, ...configs.entries],
-    copiedGenerator: copiedGenerator(map, request.results),
     listing() {
       const rules = { paths, cwd, isExcluded: (path: string) => isIgnored(path) || isAcmes(path) };
       nearby ??= { listing: listNearby(nearbyRoots(map, code.folders), rules) };
@@ -242,10 +229,6 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
     scripts: new Set(hashedFiles(code)),
     helpers: new Set(code.helpers),
     codeData: new Set(code.data),
-    isKnownInput(path) {
-      namedPaths ??= new Set([...named.groups].flatMap(({ files }) => files));
-      return namedPaths.has(path) || observations.opened.has(path);
-    },
   };
 }
 
@@ -297,11 +280,3 @@ export function ignoreMatcher(ignore: Ignore, cwd: string): Evidence["isIgnored"
 /** Returns the patterns as the sources of regular expressions, which can be sent to workers. */
 export const ignoreExpressions = (ignore: Ignore): string[] =>
   ignoreGlobs(ignore).map((glob) => picomatch.makeRe(glob, { dot: true }).source);
-
-const presentState = (storedRun: StoredRun) => ({
-  softwareVersion,
-  variableState,
-  isSecret: mayBeCredential,
-  readScriptVariables: async () =>
-    (await storedCommand(storedRun).catch(() => undefined))?.script?.inherited,
-});

@@ -12,7 +12,7 @@ import { runHere } from "../fixtures/run-here.js";
 import { storageRules } from "../options/compute-options.js";
 import { describeRun } from "../status/describe-run.js";
 
-const describeGroup = `
+const describeList = `
 def tree(node):
     if isinstance(node, h5py.Group): return {name: tree(one) for name, one in node.items()}
     extra = {k: v for k, v in node.attrs.items() if k in ("field", "encoding")}
@@ -22,8 +22,8 @@ def tree(node):
 f = h5py.File(paths[0])
 result = {name: tree(f[name]) for name in ("results", "results_present", "completed") if name in f}`;
 
-const groupsOf = (context: TestContext, container: string) =>
-  runH5py(context, describeGroup, container) as Record<string, Record<string, unknown>>;
+const listsOf = (context: TestContext, container: string) =>
+  runH5py(context, describeList, container) as Record<string, Record<string, unknown>>;
 
 test("single values are columns, and arrays of one shape are stacked", async (context) => {
   const model = (k: number) => ({
@@ -36,7 +36,7 @@ test("single values are columns, and arrays of one shape are stacked", async (co
     labels: ["a", "b".repeat(k)],
   });
   const { container } = await runHere([model(1), new Error("no"), model(3)]);
-  expect(groupsOf(context, container)).toEqual({
+  expect(listsOf(context, container)).toEqual({
     completed: ["bool", [3], [true, false, true]],
     results: {
       loss: ["float64", [3], [0.5, null, 1.5]],
@@ -57,7 +57,7 @@ test("missing, mixed and ragged fields are distinguishable from values", async (
     { score: Number.NaN, peaks: "none" },
   ]);
   const json = { encoding: "json" };
-  expect(groupsOf(context, container)).toMatchObject({
+  expect(listsOf(context, container)).toMatchObject({
     results: {
       ok: ["bool", [3], [false, false, false]],
       score: ["text", [3], ["1", '"n/a"', "NaN"], json],
@@ -90,7 +90,7 @@ test("nested fields and odd names get names of their own", async (context) => {
     ...["float64", [1], [value]],
     ...(path.length > 0 ? [{ field: JSON.stringify(path) }] : []),
   ];
-  const { results } = groupsOf(context, container);
+  const { results } = listsOf(context, container);
   expect(results).toMatchObject({
     "a.b": named(2),
     "a.b_2": named(1, "a", "b"),
@@ -115,14 +115,14 @@ test("a field that HDF5 cannot hold is named, and affects no other field", async
     leftOut: ["model", "seen", "self"],
     leftOutText: expect.stringContaining("model of call 0 (in f_payload/f_0.msgpack); seen of"),
   });
-  expect(groupsOf(context, container).results?.loss).toEqual(["float64", [3], [0.5, null, null]]);
+  expect(listsOf(context, container).results?.loss).toEqual(["float64", [3], [0.5, null, null]]);
 });
 
 test("an object with a name for each word is one value", async (context) => {
   const words = Array.from({ length: resultLimits.fields + 1 }, (_, k) => [`w${k}`, k]);
   const counts = Object.fromEntries(words);
   const { container } = await runHere([{ counts }]);
-  const { results } = groupsOf(context, container);
+  const { results } = listsOf(context, container);
   expect(results).toEqual({
     counts: ["text", [1], [JSON.stringify(counts)], { encoding: "json" }],
   });
@@ -156,11 +156,11 @@ test("files of objects stay after tidy, and the container is not replaced if one
   const { folder, container } = await runHere([{ loss: 1 }, { loss: 2 }, 3]);
   expect((await tidy(folder)).removed).toBe(1);
   expect(await readSerialized(join(folder, "f_payload", "f_1.msgpack"))).toEqual({ loss: 2 });
-  expect(groupsOf(context, container).results?.loss).toEqual(["float64", [3], [1, 2, null]]);
+  expect(listsOf(context, container).results?.loss).toEqual(["float64", [3], [1, 2, null]]);
   const linked = await runHere([{ loss: 1 }, { loss: 2 }], { container: "linked" });
   rmSync(join(linked.folder, "f_payload", "f_0.msgpack"));
   await expect(consolidate(linked.folder)).rejects.toThrow("resume the run");
-  expect(groupsOf(context, linked.container).results?.loss).toEqual(["float64", [2], [1, 2]]);
+  expect(listsOf(context, linked.container).results?.loss).toEqual(["float64", [2], [1, 2]]);
 });
 
 test("a damaged object is not copied into a linked container", async (context) => {
@@ -171,7 +171,7 @@ test("a damaged object is not copied into a linked container", async (context) =
   writeFileSync(path, Buffer.concat([readFileSync(path).subarray(0, -1), Buffer.of(9)]));
   utimesSync(path, atime, mtime);
   await runHere([{ loss: 1 }, { loss: 2 }], { ...options, outputDir: folder });
-  expect(groupsOf(context, container).results?.loss).toEqual(["float64", [2], [1, 2]]);
+  expect(listsOf(context, container).results?.loss).toEqual(["float64", [2], [1, 2]]);
 });
 
 test("consolidate adds the fields to a container of an earlier release", async (context) => {
@@ -180,7 +180,7 @@ test("consolidate adds the fields to a container of an earlier release", async (
   await writeFile(container, file({ attributes: { run_id: runId, holds_all: 1n } }));
   expect(await describeRun(folder)).toMatchObject({ notHdf5: 2, fields: null });
   await consolidate(folder);
-  expect(groupsOf(context, container).results).toEqual({ loss: ["float64", [2], [1, 2]] });
+  expect(listsOf(context, container).results).toEqual({ loss: ["float64", [2], [1, 2]] });
 });
 
 const row = (k: number) => new Float64Array(10_000).fill(k);

@@ -23,16 +23,14 @@ export interface Submission {
   readonly name: string;
   /** Undefined if the workers run on the submitting machine. */
   readonly batchSystem: string | undefined;
-  /** Whether the coordinator runs in a batch job. */
+  /** Whether the coordinator runs in one of the run's batch jobs. */
   readonly inJob: boolean;
-  /** Whether any of the run's jobs may coordinate. Version 0.2.0 used dedicated coordinator jobs instead. */
-  readonly inAnyJob?: boolean | undefined;
   readonly host: string;
   /** The job that ends with the outcome of this submission, as `sbatch --parsable` has printed it. */
   readonly outcomeJob?: string | undefined;
   /** The number of calls without a result that this submission does not compute, if there are any. */
   readonly leftOut?: number | undefined;
-  /** Whether its processes start the submissions that wait for it. Those of version 0.4.0 do not. */
+  /** Whether its processes start the submissions that wait for it. */
   readonly startsWaiting?: true | undefined;
 }
 
@@ -76,8 +74,6 @@ export interface CoordinatorState {
   readonly job?: string | undefined;
   /** True if the coordinator handed the run over while its job's worker kept running. */
   readonly hasWorker?: boolean | undefined;
-  /** Set by version 0.2.0 if the background process took over from the coordinator jobs. */
-  readonly cannotSubmit?: string | undefined;
   /** The number of calls that had finished when this coordinator started. */
   readonly ended?: number | undefined;
   /** The number of consecutive earlier coordinators that crashed without finishing a call. */
@@ -115,8 +111,6 @@ interface RecordTypes {
   readonly "-cancel": true;
   /** The earlier stages for which the run waits, also in the foreground, or has waited in vain. */
   readonly "-after": readonly RunName[];
-  /** Written by version 0.2.0 when it started the `thenCommand`. */
-  readonly "-then": true;
 }
 
 type RecordsLocation = Pick<Submission, "records">;
@@ -201,7 +195,7 @@ export async function removeDetachedRecords(
   const [job, end] = [readRecord(location, "")?.outcomeJob, readRecord(location, "-end")];
   // The job may still be in the queue.
   if (job !== undefined && end !== undefined) await writeJson(earlierEndPath(location, job), end);
-  for (const part of ["", "-state", "-end", "-cancel", "-then"] as const) {
+  for (const part of ["", "-state", "-end", "-cancel"] as const) {
     owner.refuseUnlessHeld();
     removeFileSync(recordPath(location, part));
   }

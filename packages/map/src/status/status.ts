@@ -115,10 +115,8 @@ async function inspectRun(
   if (run.movedFrom !== undefined) return movedFolderEnd(run.movedFrom);
   const allJobs = (await getRunJobs(run)?.list()) ?? [];
   const state = readRecord(run, "-state") ?? {};
-  const isBackgroundProcess = !run.inJob || state.cannotSubmit !== undefined;
-  const coordinatorCandidates = isBackgroundProcess
-    ? []
-    : allJobs.filter((job) => run.inAnyJob || job.mayCoordinate);
+  const isBackgroundProcess = !run.inJob;
+  const coordinatorCandidates = isBackgroundProcess ? [] : allJobs;
   // Ask in this order, because the submitter releases the folder only after the supervisor has started.
   const hasOwner = await isOwned(run.records, { mayWrite: false });
   const isSupervised = await hasSupervisor(run);
@@ -145,9 +143,7 @@ async function inspectRun(
   const coordinatorJob = isHeartbeatStale
     ? undefined
     : coordinatorCandidates.find((job) => job.name === state.job && isJobRunning(job));
-  // Version 0.2.0 did not record which job coordinates.
-  const hasCoordinator =
-    isBackgroundProcess || coordinatorJob !== undefined || (isRunning && !run.inAnyJob);
+  const hasCoordinator = isBackgroundProcess || coordinatorJob !== undefined;
   const progress = readProgress(run);
   const obstacle = findSubmitObstacle(run, hasCoordinator ? progress : undefined);
   const details = {
@@ -167,13 +163,8 @@ async function inspectRun(
     state: isRunning ? "running" : "waiting",
     waitingFor: wait,
     coordinator: isBackgroundProcess
-      ? processText(run, state)
-      : jobText(
-          run,
-          run.inAnyJob ? coordinatorJob : coordinatorCandidates.find(isAlive),
-          state,
-          progress,
-        ),
+      ? `background process on ${run.host}`
+      : jobText(run, coordinatorJob, state, progress),
     jobs: workerJobs.map((job) => (isStandby(job) ? `${job.text}, as a standby` : job.text)),
     secondsLeft: wait ? undefined : estimateSecondsLeft(progress, counts, workerJobs),
     dashboard: hasCoordinator
@@ -206,18 +197,12 @@ function findSubmitObstacle(
   );
 }
 
-function processText({ host }: Submission, { cannotSubmit }: CoordinatorState): string {
-  const reasonText = cannotSubmit === undefined ? "" : ", since compute nodes may not submit jobs";
-  return `background process on ${host}${reasonText}`;
-}
-
 function jobText(
   run: Submission,
   job: RunJob | undefined,
   state: CoordinatorState,
   { demands }: RunProgress,
 ): string {
-  if (job !== undefined && !run.inAnyJob) return `job ${job.name}, ${job.text}`;
   if (job === undefined) return "the next job that runs";
   const isRefused = Object.values(demands).some(({ obstacle }) => obstacle?.kind === "refused");
   const submitterNote = isRefused
@@ -250,7 +235,11 @@ function estimateSecondsLeft(
  *
  * @param jobs - the listed jobs that could coordinate, or undefined if a background process coordinated
  */
-async function explainDeath(run: Submission, state: CoordinatorState, jobs: RunJob[] | undefined) {
+async function explainDeath(
+  run: Submission,
+  state: CoordinatorState,
+  jobs: readonly RunJob[] | undefined,
+) {
   const lastJob = jobs?.toSorted((a, b) => (a.submittedMs ?? 0) - (b.submittedMs ?? 0)).at(-1);
   const processGoneText = `its background process on ${run.host} is gone`;
   const lastJobText = lastJob

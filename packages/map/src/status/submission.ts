@@ -50,10 +50,10 @@ export function findSubmission(paths: RunPaths): VerifiedSubmission | undefined 
   const request = readJson<DetachRequest>(requestPath(kept.folder));
   // Prefer the private record, or a forged folder could claim the jobs and files of another of this user's
   // runs.
-  const { id, batchSystem, inJob, inAnyJob, host, records: location } = request ?? publicRecord;
+  const { id, batchSystem, inJob, host, records: location } = request ?? publicRecord;
   const isSameFolder = isSamePath(location, records);
   const { outcomeJob, startsWaiting, leftOut } = request ?? publicRecord;
-  const details = { batchSystem, inJob, inAnyJob, host, outcomeJob, startsWaiting, leftOut };
+  const details = { batchSystem, inJob, host, outcomeJob, startsWaiting, leftOut };
   const run = { id, kept, folder, records, name, ...details };
   if (!isSameFolder && request !== undefined) {
     // If the original still exists, this folder is a copy. Otherwise the run was moved.

@@ -42,8 +42,8 @@ import {
 import { commandSpec, createCommandFunction } from "../command/command.js";
 import { namedArgumentsMarker } from "../python/shell-inputs.js";
 import { type CodeSummary, type StoredData, summarize } from "./code-summary.js";
+import { getFormerMap } from "./migrations/former-map.js";
 import { changedParts, partialCompareWarning } from "./pickled-changes.js";
-import { getLegacyMap } from "./pickled-map.js";
 import { scriptChanges } from "./script-identity.js";
 
 type Frames = readonly Uint8Array[];
@@ -85,7 +85,7 @@ export async function serializeCode(fn: AnyFunction, snapshot?: Snapshot): Promi
   const info = getPythonInfo(fn);
   if (info === undefined) return javaScriptCode(fn, snapshot);
   const code = await pythonCode(info);
-  const formerParts = getLegacyMap(fn)?.parts;
+  const formerParts = getFormerMap(fn)?.parts;
   if (formerParts === undefined) return code;
   return { ...code, formerParts, formerHash: codeHash((await encodeParts(formerParts)).frames) };
 }
@@ -153,10 +153,10 @@ const storedHash = (version: CodeVersion | undefined): string =>
   version?.stored ?? version?.sha256 ?? "";
 
 async function decodeCode(frames: Frames): Promise<Code & { readonly command?: CommandSpec }> {
-  const legacyFrames = olderCommandFrames(frames);
+  const formerFrames = olderCommandFrames(frames);
   // Decode only data, since comparing a map with a stored run must not execute that run's code.
-  const data = await decodeData(legacyFrames ?? frames);
-  const command = legacyFrames ? (data as CommandSpec | undefined) : data?.command;
+  const data = await decodeData(formerFrames ?? frames);
+  const command = formerFrames ? (data as CommandSpec | undefined) : data?.command;
   if (command !== undefined) return { ...(await commandCode(command)), command };
   const isMarkedPython =
     data?.keywords?.[namedArgumentsMarker] !== undefined || getPickledFunction(data) !== undefined;

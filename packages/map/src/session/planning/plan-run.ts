@@ -229,7 +229,7 @@ function equalVersions({ versions, plan, code, files: { evidence } }: Comparison
   const { version } = code.ofPlan;
   const isEqual = ([revision, codeHash]: Comparison["versions"][number]) => {
     if (codeHash === version || !plan.keptRevisions.has(revision)) return false;
-    const settings = evidence.revisions.get(revision)?.settings ?? [];
+    const settings = evidence.revisionOf(revision)?.settings ?? [];
     const basis = withStates({ code: codeHash, entries: new Map() }, settings);
     const edits = evidence.editsSince(basis, version, { revision });
     // An entry that some calls look up has not concerned those that are kept, unless the user has accepted that.

@@ -41,7 +41,7 @@ export function recordPlan(map: MapOnDisk, compared: Comparison, revision: numbe
     if (!codes.has(codeHash)) record.codes.delete(codeHash);
   if (versions.every(([one]) => one > record.formerScripts.until))
     record.formerScripts = noFormerScripts;
-  const inUse = new Set(versions.map(([one]) => Math.max(one, evidence.earlierUntil)));
+  const inUse = new Set(versions.map(([one]) => evidence.revisionOf(one)?.revision));
   for (const one of record.revisions.values()) {
     // The list of changed files tells the next snapshot which files the calls keep rewriting.
     const snapshot = one.snapshot && { files: [], changed: one.snapshot.changed };
@@ -61,8 +61,8 @@ export function recordPlan(map: MapOnDisk, compared: Comparison, revision: numbe
 /** Records globs and folders again when the calls start: an earlier job may have filled them since the plan. */
 export function recordListings(record: FileRecord, files: RunFiles, revision: number): void {
   const { today, observations } = files.evidence;
-  for (const group of [...files.named.groups].filter(isListedAtStart)) {
-    for (const path of [...group.files, group.listing as string]) {
+  for (const list of [...files.named.lists].filter(isListedAtStart)) {
+    for (const path of [...list.files, list.listing as string]) {
       const [latest, now] = [record.table.latest(path), today.file(path)];
       if (observations.outputs.has(path) || (latest && hasSameContent(latest, now))) continue;
       record.table.accept(path, now, revision);

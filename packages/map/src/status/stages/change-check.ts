@@ -155,10 +155,10 @@ export class ChangeCheck {
     const configs = { files: parsed };
     const declared = (at: number) => [
       configs,
-      ...ofMap.groupsAt(at).filter(({ kind }) => kind === "named" || kind === "needed"),
+      ...ofMap.listsAt(at).filter(({ source }) => source === "named" || source === "needed"),
     ];
-    const groups = new Set(calls.flatMap(({ at }) => declared(at)));
-    const all = [...lists.flatMap(inputsIn), ...[...groups].flatMap(({ files }) => files)];
+    const shared = new Set(calls.flatMap(({ at }) => declared(at)));
+    const all = [...lists.flatMap(inputsIn), ...[...shared].flatMap(({ files }) => files)];
     const inputs = [...new Set(all)].filter(
       (one) => !observations.outputs.has(one) && !isIgnored(one),
     );

@@ -1,11 +1,13 @@
 // Earlier releases of acme recorded less about what a result depends on, such as software and settings. For their runs,
 // `adoptEarlierResults` fills the gaps with the state that this release first finds. Upgrading acme therefore neither
-// stops a run nor recomputes any result.
+// stops a run nor recomputes any result. `withEarlierResults` presents such results to the plan in its own terms.
 
 import type { Evidence, ResultInfo, ValueDependency } from "@acme/changes";
 import {
   absentFile,
   countsUnder,
+  isAbsent,
+  isFileDependency,
   type ObservedLine,
   type Output,
   snapshotOf,
@@ -14,6 +16,7 @@ import {
 } from "@acme/changes";
 import type { FileRecord } from "../dependencies/file-record.js";
 import type { StoredRun } from "../run-file.js";
+import { lastEarlierRevision } from "./schemas.js";
 
 /** How this process sees the software and variables that calls depend on. */
 interface PresentState {
@@ -30,6 +33,48 @@ interface EarlierRun {
   readonly results: ReadonlyMap<number, ResultInfo>;
 }
 
+/** A new run has no revision of any release. */
+const lastRevisionOf = ({ run }: StoredRun): number =>
+  run.code.length === 0 ? -1 : lastEarlierRevision(run);
+
+interface EarlierFacts {
+  /** The revisions in which not all calls were observed. */
+  readonly earlierGaps: ReadonlySet<number>;
+  /** Lists the files that any call names. */
+  namedFiles(): Iterable<string>;
+}
+
+/**
+ * Those releases observed at most the files that calls read. All their revisions share the record that
+ * `adoptEarlierResults` has made. Its snapshot is from after the calls, so it stands only for what the other records
+ * lack: files that no call is known to use, and of those only new ones if the reads were observed.
+ */
+export function withEarlierResults(
+  { storedRun, record }: EarlierRun,
+  evidence: Evidence,
+  { earlierGaps, namedFiles }: EarlierFacts,
+): Pick<Evidence, "revisionOf" | "coverageOf" | "isUnrelated"> {
+  const last = lastRevisionOf(storedRun);
+  const observedSinceMs = record.watched?.observedSinceMs ?? Infinity;
+  let named: ReadonlySet<string> | undefined;
+  return {
+    revisionOf: (revision) => evidence.revisionOf(Math.max(revision, last)),
+    coverageOf(result) {
+      if (result.revision > last) return evidence.coverageOf(result);
+      const isObserved = !earlierGaps.has(result.revision) && result.endedMs >= observedSinceMs;
+      return isObserved ? "reads" : "none";
+    },
+    isUnrelated(entry, revision, coverage) {
+      if (revision > last) return false;
+      const [kind, path] = entry;
+      named ??= new Set(namedFiles());
+      if (kind !== "nearby" || named.has(path) || evidence.observations.opened.has(path))
+        return true;
+      return coverage === "reads" && isFileDependency(entry) && !isAbsent(entry[2]);
+    },
+  };
+}
+
 /**
  * Completes the record, unless that has been done.
  *
@@ -40,9 +85,26 @@ export async function adoptEarlierResults(
   evidence: Evidence,
   present: PresentState,
 ): Promise<ObservedLine[]> {
-  const { record, results } = run;
-  const { earlierUntil: revision, observations, cwd } = evidence;
-  if (revision < 0 || record.revisions.has(revision)) return [];
+  const { observations, cwd } = evidence;
+  const revision = lastRevisionOf(run.storedRun);
+  if (revision < 0) return [];
+  if (!run.record.revisions.has(revision)) await addRecord(run, evidence, present);
+  const outputs = [...observations.outputs].flatMap(([path, { stamp }]): Output[] =>
+    stamp === undefined ? [[path, "made", stampOf(path) ?? absentFile]] : [],
+  );
+  return outputs.length === 0
+    ? []
+    : [{ state: "failed", i: wholeRun, revision, cwd, t: Date.now(), outputs }];
+}
+
+async function addRecord(
+  run: EarlierRun,
+  evidence: Evidence,
+  present: PresentState,
+): Promise<void> {
+  const { storedRun, record, results } = run;
+  const { observations } = evidence;
+  const revision = lastRevisionOf(storedRun);
   const software = [...observations.common.values()]
     .flat()
     .flatMap(([kind, path]): ValueDependency[] =>
@@ -58,12 +120,6 @@ export async function adoptEarlierResults(
   const snapshot = results.size === 0 ? undefined : snapshotOf(evidence.listing());
   record.revisions.set(revision, { revision, settings: [...settings.values()], snapshot });
   acceptOlderCode(run, revision);
-  const outputs = [...observations.outputs].flatMap(([path, { stamp }]): Output[] =>
-    stamp === undefined ? [[path, "made", stampOf(path) ?? absentFile]] : [],
-  );
-  return outputs.length === 0
-    ? []
-    : [{ state: "failed", i: wholeRun, revision, cwd, t: Date.now(), outputs }];
 }
 
 /** `acme sbatch` stored its variables with the script. It did not tell an empty one from one that is not set. */

@@ -2,7 +2,7 @@
 // folder is upgraded only when a new plan for it is accepted.
 //
 // Schema 3 added the observations of workers, and schema 4 is the same with results in packs. Schema 5 has
-// the dependencies of `core/dependency.ts`; `observations.ts` converts the others.
+// the dependencies of the package `changes`; `observations.ts` converts the others.
 //
 // Two terms differ here: an "older" run has schema 1 or 2 (`isOlderRun`), and an "earlier" revision was planned under
 // any schema below the current one (`lastEarlierRevision`). The functions about schemas come first. Each of the rest
@@ -94,12 +94,6 @@ export function originalLocation(
   const [{ folder: cwd, options } = {}] = sessions;
   if (cwd === undefined) return undefined;
   return { cwd, folder: resolve(cwd, options?.outputDir ?? basename(folder)) };
-}
-
-/** Version 0.2.0 did not store the options of a detached run. Returns the flags that its command lines had. */
-export function unstoredFlags(sessions: Sessions, flags: readonly string[]): string[] {
-  const words = sessions.flatMap(({ command }) => command ?? []);
-  return flags.filter((flag) => words.some((word) => String(word).split("=")[0] === flag));
 }
 
 /** The first release stacked results as float64 by default. Runs that it started keep that type. */
