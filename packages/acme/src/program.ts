@@ -66,7 +66,7 @@ export function createProgram(actions: Actions, version: string): Command {
     .command("top")
     .description("monitor a cluster live: progress, functions, failures, jobs, workers")
     .argument("[name]", clusterArgHelp)
-    .option("--once", "print one snapshot to stdout and exit")
+    .option("--once", "print the overview once to stdout and exit")
     .action((name: string | undefined, options) => actions.top(name, options));
   acme
     .command("connect")

@@ -112,7 +112,7 @@ export class Backend {
   }
 
   /**
-   * Lazily applies a function to each item; it runs on `collect()`. Captured variables are snapshotted now.
+   * Lazily applies a function to each item; it runs on `collect()`. Captured variables are copied now.
    *
    * @param model - receives an item and the call's context: `seed`, `signal`, `log`, `comm`
    * @param data - the result of `parallelize()` or another `map()`
@@ -126,7 +126,7 @@ export class Backend {
     const seed = deriveMapSeed(this.#seed, this.#mapCount++);
     const { client, ranks, verbose = false } = this.#parts;
     const wrappedModel = this.#wrapModel(model) as (item: unknown) => unknown;
-    // Plan the run now, to snapshot the captured variables. Items that come from another map may not be
+    // Plan the run now, to copy the captured variables. Items that come from another map may not be
     // computed yet, so they are read lazily.
     const plannedRun = new ParallelMap(wrappedModel, each<unknown>(data.items ?? readItems)).run({
       client,

@@ -6,17 +6,17 @@ import type { ResultShape, StackedResults } from "@acme/runs";
 import { findRun } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import { spellingFor } from "@acme/runtime/text";
-import { Snapshot } from "@acme/serialize";
+import { SavedValues } from "@acme/serialize";
 import { type DetachedRun, type DetachOptions, detachRun } from "./detached/submit.js";
 import { MapError } from "./errors/map-errors.js";
 import type { CallArguments, WholeArguments } from "./inputs/argument-types.js";
 import { GrowingSource } from "./inputs/growing-inputs.js";
 import {
   callArguments,
+  copyInputs,
   type Inputs,
   inputsForCount,
   repeatInputs,
-  snapshotInputs,
   zipInputs,
 } from "./inputs/inputs.js";
 import { labelledInputs } from "./inputs/labelled-inputs.js";
@@ -262,7 +262,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
 
   /**
    * Runs all calls and returns their results. Uses `client`, the current client, or a temporary cluster. Arguments and
-   * captured variables are snapshotted now, except with `debug`.
+   * captured variables are copied now, except with `debug`.
    *
    * @returns paths of the result files, or the values with `output: "memory"`, in input order
    * @throws MapError if calls failed and `onError` is not `"continue"`; OutputExistsError, InputsChangedError or
@@ -291,7 +291,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     rawOptions: WithPerCall<ComputeMapOptions> & ComputeOnlyOptions = {},
   ): Promise<unknown> {
     const { debug = false, dryRun: wantsDryRun = false, ...options } = normalizeOptions(rawOptions);
-    // Snapshot the inputs before the first `await`, after which the caller may modify them.
+    // Copy the inputs before the first `await`, after which the caller may modify them.
     const definition = { ...this.#buildDefinition(options, undefined, debug), isHere: debug };
     const run = new MapRun<unknown, Output>(definition);
     if (wantsDryRun && !options.resume?.plan) {
@@ -423,25 +423,25 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     return { fn: this.#fn, inputs: this.#inputs, cwd, program, options: { python } };
   }
 
-  /** Builds the map's definition from a snapshot of its current inputs and options. */
+  /** Builds the map's definition from a copy of its current inputs and options. */
   #buildDefinition(
     rawOptions: WithPerCall<ComputeMapOptions>,
     resumeContext?: ResumeContext,
     isHere = false,
   ) {
     const fn = this.#fn;
-    const snapshot = snapshotInputs(fn, this.#inputs, isHere);
+    const saved = copyInputs(fn, this.#inputs, isHere);
     const resumed =
       this.#earlierRun &&
-      resumedOptions(this.#earlierRun.options, rawOptions, resumeContext, snapshot.requests);
+      resumedOptions(this.#earlierRun.options, rawOptions, resumeContext, saved.requests);
     let split: ReturnType<typeof splitPerCall>;
     try {
-      split = splitPerCall(resumed?.options ?? rawOptions, snapshot);
+      split = splitPerCall(resumed?.options ?? rawOptions, saved);
     } catch (error) {
       throw adaptErrorToFrontend(error, rawOptions.advice);
     }
     const { options, requests } = split;
-    const inputs = { ...snapshot, requests };
+    const inputs = { ...saved, requests };
     const { client, signal, onProgress, lines, ...data } = options;
     const { update, acceptChanges } = options.resume ?? {};
     // Cached, since each job size may request the estimate.
@@ -455,7 +455,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
       note: resumed?.note,
       delayedStart: { hasCome: false },
       keepsJobOptions: resumed !== undefined && rawOptions.jobOptions === undefined,
-      options: { ...new Snapshot().take(data), client, signal, onProgress, lines },
+      options: { ...new SavedValues().take(data), client, signal, onProgress, lines },
       estimateMemory: async () => {
         estimate ??= estimateMap({ ...this.#trialDefinition(data.python), inputs }, {});
         return (await estimate).memoryPerTask;

@@ -7,12 +7,12 @@
 import type { PickledConfigs } from "./config-flows.js";
 import type { LineRequest } from "./line-frames.js";
 
-/** A function that Python has pickled, together with the arguments of its calls. */
+/** A function that Python has pickled, with the arguments of its calls. A stored one may lack any optional field. */
 export interface PickledFunction {
-  /** The format version of the archive and fingerprints. Absent in data from version 0.3.0. */
+  /** The format version of the archive and fingerprints. Undefined for the first. */
   readonly format?: number | undefined;
   /**
-   * Present if an earlier release started the run. `format` is that release's; 0.3.0 has 1 or none.
+   * Present if an earlier release started the run. `format` is that release's.
    * `isSameCode` is true if the function is unchanged since.
    */
   readonly migration?: { readonly isSameCode: boolean; readonly format?: number } | undefined;
@@ -39,7 +39,7 @@ export interface PickledFunction {
   readonly positional: readonly string[];
   /** Folders with the user's modules. Relative paths are resolved against the working directory. */
   readonly path: readonly string[];
-  /** The kernel's `sys.path`, with the kinds that `search_path.py` defines. Absent up to version 0.4.0. */
+  /** The kernel's `sys.path`, with the kinds that `search_path.py` defines. */
   readonly searchPath?: readonly (readonly [folder: string, kind: string])[] | undefined;
   /** The versions of the packages that the kernel has loaded. A call that uses another one fails. */
   readonly versions?: Readonly<Record<string, string>> | undefined;
@@ -49,7 +49,7 @@ export interface PickledFunction {
   readonly pinned?: readonly string[] | undefined;
   /** Installed modules that an idle Python process may import in advance, before it receives the function. */
   readonly packages?: readonly string[] | undefined;
-  /** The variables and attributes that the function's code names. Absent up to version 0.5.0. */
+  /** The variables and attributes that the function's code names. */
   readonly names?: readonly string[] | undefined;
   /** The digests of its functions, by a key that ignores the names of local variables. Only Python reads them. */
   readonly spellings?: Readonly<Record<string, readonly string[]>> | undefined;
@@ -57,17 +57,17 @@ export interface PickledFunction {
   readonly variableNames?: readonly string[] | undefined;
   /**
    * Present if calls get random streams of their own. `generators` names those that the kernel has split, and
-   * `mapNumber` counts its earlier maps. Absent for joblib's calls, and up to version 0.5.0.
+   * `mapNumber` counts its earlier maps. Absent for joblib's calls.
    */
   readonly streams?:
     | { readonly mapNumber: number; readonly generators: readonly string[] }
     | undefined;
   /**
    * Hashes of the settings that count only for the calls which report them, such as a global seed, by their name in
-   * messages. Those that have their defaults are left out. Absent up to version 0.6.0.
+   * messages. Those that have their defaults are left out.
    */
   readonly settings?: Readonly<Record<string, string>> | undefined;
-  /** For a run that an earlier release began with this code, the set-up that stops only new runs. */
+  /** For a run that has already begun with this code, the set-up that stops only new runs. */
   readonly waived?: readonly string[] | undefined;
   /** Absent if every config counts whole, as in a growing map. */
   readonly configs?: PickledConfigs | undefined;

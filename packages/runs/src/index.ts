@@ -231,7 +231,6 @@ export type { CallDetails, MapFields, ResultRow, TypedMap } from "./table/row-ty
 export { currentRunParts, findRunToRead, RunParts } from "./table/run-parts.js";
 export type { RowSelection } from "./table/select-rows.js";
 export { acceptPlan } from "./upkeep/accept-plan.js";
-export { closeRecords } from "./upkeep/close-records.js";
 export { compactPacks } from "./upkeep/compact-packs.js";
 export { dropCopied } from "./upkeep/drop-copied.js";
 export { dropObjects } from "./upkeep/drop-objects.js";
@@ -246,6 +245,7 @@ export {
   withOwnership,
 } from "./upkeep/maintenance.js";
 export { deleteReplaced, ensureRoomForRecords, lacksRoom } from "./upkeep/make-room.js";
+export { closeRecords } from "./upkeep/migrations/close-records.js";
 export { restoredResult, restoreResults } from "./upkeep/restore-results.js";
 export { onlyInContainer, secureResults } from "./upkeep/secure-results.js";
 export { promote } from "./upkeep/staged-results.js";

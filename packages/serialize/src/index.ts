@@ -14,7 +14,7 @@ export {
 } from "./calls/encode-call.js";
 
 export { decodeError, encodeError } from "./calls/errors.js";
-export { Snapshot } from "./calls/snapshot.js";
+export { SavedValues } from "./calls/saved-values.js";
 export { codeChanges, codeHash, formerCodeHash, moduleFilesOf } from "./functions/code-changes.js";
 export {
   exportsOf,

@@ -41,8 +41,8 @@ export const serializeLimits = {
   captureNamedShare: 0.02,
   /** The most functions that one function may capture. An instance of a whole library exceeds this. */
   capturedFunctions: 10_000,
-  /** The most functions in a snapshot. With more, all captures are read at send time instead. */
-  snapshotFunctions: 1_000,
+  /** The most functions whose captures are saved. With more, all captures are read at send time instead. */
+  savedFunctions: 1_000,
   /** The number of cached packings of functions without captures. */
   packedCode: 1000,
   /** The size up to which a module's collection is compared by its content, before each task that uses it. */

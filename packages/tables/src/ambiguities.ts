@@ -1,5 +1,5 @@
 // Remembers what is ambiguous in the tables that this program has read. `readTable` cannot throw for that, since only
-// the map knows whether it resumes a run that an earlier release began with these values. The rows do not carry it,
+// the map knows whether it resumes a run that has already begun with these values. The rows do not carry it,
 // since programs often map over values that they have taken out of the rows.
 import { resolve } from "node:path";
 import type { Ambiguity } from "./table-cells.js";

@@ -29,12 +29,12 @@ import { importModule } from "@acme/serialize";
 import type { Ambiguity } from "@acme/tables";
 import { FunctionEditedError, MapUsageError } from "../errors.js";
 import { extractRequests, resumedRequests } from "./input-requests.js";
-import { inputFiles, readInputs } from "./map-inputs.js";
+import { countNamedArguments, inputFiles, readInputs } from "./map-inputs.js";
 import type { ClusterFlags, MapFlags, ResumeFlags } from "./map-options.js";
 import { parseShape, splitWords } from "./map-words.js";
 import { resultToJsonLine } from "./memory-output.js";
+import { keepsFloatsAsInts, withoutFloats } from "./migrations/floats-as-ints.js";
 import { optionsFromFlags } from "./option-flags.js";
-import { pythonMap } from "./python-map.js";
 import { shellCommand } from "./shell-line.js";
 import { checkShellSyntax } from "./shell-signs.js";
 
@@ -82,9 +82,13 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     (flags.times === undefined
       ? new ParallelMap(mapFn as never, ...args)
       : ParallelMap.times(flags.times, mapFn as never, ...args)) as unknown as AnyMap;
-  const pmap = isPython
-    ? await pythonMap({ fn, inputs, createMap }, { ...flags, inputs: given }, warn)
-    : createMap(fn, inputs);
+  let pmap = createMap(fn, inputs);
+  if (isPython) {
+    const { calls } = pmap;
+    pmap = (await keepsFloatsAsInts({ name: fn.name, calls }, flags, warn))
+      ? createMap(calledFromShell(fn, calls, undefined), inputs.map(withoutFloats))
+      : createMap(calledFromShell(fn, calls, countNamedArguments(given)), inputs);
+  }
   const lists = flags.inputs.filter(({ isShared }) => !isShared);
   if (lists.length > 1 && pmap.nInputs > 1 && !flags.grid && !flags.quiet) {
     process.stderr.write("acme: the inputs are paired in order; --grid makes all combinations\n");

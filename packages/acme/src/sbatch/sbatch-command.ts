@@ -152,7 +152,7 @@ class SbatchCommand {
       earlier: storedRun?.script,
     });
     const differences = findDifferences(submission.text, submission.code, submission.directives);
-    // A run that an earlier release began with this script may be finished.
+    // A run that has already begun with this script may be finished.
     if (differences.length > 0 && script.identity !== storedRun?.script?.identity)
       throw new AmbiguityError(differences);
     const options = toDetachOptions(submission, flags, this.#folder);

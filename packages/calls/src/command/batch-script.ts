@@ -22,14 +22,14 @@ type Environment = ProgramStart["env"];
 
 /** @internal The files that the text of a batch script refers to, as absolute paths. */
 export interface ScriptFiles {
-  /** The scripts that it names itself, and those that these may run. Earlier releases had both in `scripts`. */
+  /** The scripts that it names itself, and those that these may run. */
   readonly scripts: readonly string[];
   readonly helpers?: readonly string[];
   /** Other files and folders. */
   readonly named: readonly string[];
   /**
    * The remaining files that any word of it or of its scripts names, except those that they visibly write.
-   * These may not be inputs at all. Undefined in runs of earlier releases.
+   * These may not be inputs at all. A stored run may lack them.
    */
   readonly mentioned?: readonly string[];
   /** Each glob is relative to the folder in front of its first wildcard. */
@@ -55,7 +55,7 @@ export interface BatchScript extends ScriptJobShape {
   readonly identity: string;
   /** The script's bytes as Latin-1, which preserves any encoding. */
   readonly bytes: string;
-  /** The file that they were read from. Undefined in runs of earlier releases. */
+  /** The file that they were read from. A stored run may lack it. */
   readonly path?: string;
   readonly files: ScriptFiles;
   /** Stands for SLURM's array job id. It is the same in all sessions of the run. */
@@ -74,9 +74,9 @@ export interface BatchScript extends ScriptJobShape {
   readonly scratchVariables?: readonly string[];
   /** The states of the variables that the script takes from the submitting shell, by variable name. */
   readonly inherited: Readonly<Record<string, string>>;
-  /** Those of `variables.always` that are part of `identity`. Undefined in runs of earlier releases. */
+  /** Those of `variables.always` that are part of `identity`. A stored run may lack them. */
   readonly countedVariables?: readonly string[];
-  /** If an earlier release began the run: the identity of its last script, and today's hash of that script. */
+  /** If the run's last script was identified by other rules: that identity, and today's hash of that script. */
   readonly adopted?: { readonly identity: string; readonly hash: string } | undefined;
   /** The `--time` of a call. Undefined if only SLURM limits it. */
   readonly timeLimitMs: number | undefined;

@@ -9,7 +9,7 @@ export interface FileStamp {
   readonly bytes: number;
   readonly mtimeMs: number;
   /**
-   * The inode and ctime reveal files that were swapped, or restored with their mtime. Older runs lack both,
+   * The inode and ctime reveal files that were swapped, or restored with their mtime. A stored stamp may lack both,
    * and `ino` is omitted on file systems where it differs between hosts.
    */
   readonly ino?: number | undefined;

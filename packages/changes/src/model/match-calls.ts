@@ -62,8 +62,8 @@ export interface MatchedCalls extends CallList {
 /**
  * Matches calls by key. Calls with equal arguments are matched in order of occurrence.
  *
- * @param otherKeys - for the calls that their own key does not match: the keys that an earlier version of acme
- *   gave them, or those without the fields that a command does not use
+ * @param otherKeys - for the calls that their own key does not match: their keys in the format
+ *   of the stored run, or those without the fields that a command does not use
  */
 export function matchCalls(
   stored: StoredCalls,

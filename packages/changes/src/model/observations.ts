@@ -39,7 +39,7 @@ export interface Attempt {
 
 /** What the calls of a run have done to one path. */
 export interface OutputHistory {
-  /** The state in which the run has left it. Undefined if only an earlier release saw it written. */
+  /** The state in which the run has left it. Undefined if no line has it. */
   stamp: FileStamp | undefined;
   /** Who recorded that state. */
   last: Attempt;

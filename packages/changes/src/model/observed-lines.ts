@@ -7,8 +7,7 @@ import type { FileStamp } from "./file-versions.js";
 export type ObservationGap = string;
 
 /**
- * A path that an attempt has written, and the state in which it left it. That is unknown in the runs of
- * earlier releases.
+ * A path that an attempt has written, and the state in which it left it. That may be unknown.
  *
  * - `made`: created or overwritten. `folder`: a folder was created.
  * - `updated`: changed after it was read, or appended to.
@@ -41,7 +40,7 @@ export interface AttemptLine extends CallRef {
   readonly cwd: string;
   /** Set if the call was still running. It may have changed its outputs since, and its `uses` are unknown. */
   readonly isUnfinished?: true;
-  /** When the states of the outputs were taken. Lines of earlier releases lack it. */
+  /** When the states of the outputs were taken. It is 0 if that is unknown. */
   readonly t: number;
   readonly used?: readonly Dependency[];
   /** Long lists that many calls use are stored once, in `defines`, and named by their ids in `shared`. */

@@ -20,7 +20,7 @@ export interface Advice {
   readonly link: string;
 }
 
-export interface ClusterSnapshot {
+export interface ClusterOverview {
   readonly status: Status;
   /** The workers. On a large cluster, this list may be truncated. */
   readonly workers: readonly WorkerStatus[];
@@ -43,16 +43,16 @@ const allRules = {
 };
 
 /** Returns the advice by the name of its rule, which stays the same while its numbers change. */
-export function advise(snapshot: ClusterSnapshot): ReadonlyMap<string, Advice> {
-  const rules = snapshot.isFinal ? { failures } : allRules;
+export function advise(overview: ClusterOverview): ReadonlyMap<string, Advice> {
+  const rules = overview.isFinal ? { failures } : allRules;
   return new Map(
     Object.entries(rules).flatMap(([name, rule]) =>
-      Array.from(rule(snapshot), (advice) => [name, advice] as const),
+      Array.from(rule(overview), (advice) => [name, advice] as const),
     ),
   );
 }
 
-function* noWorkers({ status }: ClusterSnapshot): Generator<Advice> {
+function* noWorkers({ status }: ClusterOverview): Generator<Advice> {
   const { workerCount, jobs } = status;
   const { waiting } = clusterProgress(status);
   if (workerCount > 0 || waiting === 0) return;
@@ -71,7 +71,7 @@ function* noWorkers({ status }: ClusterSnapshot): Generator<Advice> {
   };
 }
 
-function* failures({ status, failures: failureData }: ClusterSnapshot): Generator<Advice> {
+function* failures({ status, failures: failureData }: ClusterOverview): Generator<Advice> {
   if (failureData === undefined) return;
   const { tasks, calls } = countFailures(failureData, status.maps);
   if (tasks + calls === 0) return;
@@ -101,7 +101,7 @@ const workersLink = (workers: readonly WorkerStatus[]): string =>
     ? linkTo("worker", { address: workers[0]?.address ?? "" })
     : linkTo("workers");
 
-function* pausedWorkers({ workers }: ClusterSnapshot): Generator<Advice> {
+function* pausedWorkers({ workers }: ClusterOverview): Generator<Advice> {
   const paused = workers.filter(({ status }) => status === "paused");
   if (paused.length === 0) return;
   yield {
@@ -112,7 +112,7 @@ function* pausedWorkers({ workers }: ClusterSnapshot): Generator<Advice> {
   };
 }
 
-function* silentWorkers({ status, workers }: ClusterSnapshot): Generator<Advice> {
+function* silentWorkers({ status, workers }: ClusterOverview): Generator<Advice> {
   const silent = workers.filter((worker) => unresponsiveMs(worker, status.atMs) > 0);
   if (silent.length === 0) return;
   const longest = Math.max(...silent.map((worker) => unresponsiveMs(worker, status.atMs)));
@@ -124,7 +124,7 @@ function* silentWorkers({ status, workers }: ClusterSnapshot): Generator<Advice>
   };
 }
 
-function* unsuitableWorkers({ status }: ClusterSnapshot): Generator<Advice> {
+function* unsuitableWorkers({ status }: ClusterOverview): Generator<Advice> {
   const noWorkerCount = status.tasks["no-worker"] ?? 0;
   if (status.workerCount === 0 || noWorkerCount === 0) return;
   const [first] = status.functions.filter(({ states }) => (states["no-worker"] ?? 0) > 0);
@@ -138,7 +138,7 @@ function* unsuitableWorkers({ status }: ClusterSnapshot): Generator<Advice> {
 
 const busyThreshold = 0.8;
 
-function* busyScheduler({ history }: ClusterSnapshot): Generator<Advice> {
+function* busyScheduler({ history }: ClusterOverview): Generator<Advice> {
   const share = history?.columns.schedulerBusy?.at(-1) ?? 0;
   if (share < busyThreshold) return;
   yield {
@@ -150,7 +150,7 @@ function* busyScheduler({ history }: ClusterSnapshot): Generator<Advice> {
 }
 
 /** Applies if all threads are busy, nearly all with one function, and enough work waits to fill them again. */
-function* dominantFunction({ status }: ClusterSnapshot): Generator<Advice> {
+function* dominantFunction({ status }: ClusterOverview): Generator<Advice> {
   const { running, waiting } = clusterProgress(status);
   const [busiest] = [...functionProgress(status)].sort((a, b) => b.running - a.running);
   if (busiest === undefined || running < status.threads || status.threads < 2) return;
@@ -167,7 +167,7 @@ function* dominantFunction({ status }: ClusterSnapshot): Generator<Advice> {
 }
 
 /** Applies if at least half of the threads are idle, and at least half of the waiting work lacks a dependency. */
-function* idleThreads({ status }: ClusterSnapshot): Generator<Advice> {
+function* idleThreads({ status }: ClusterOverview): Generator<Advice> {
   const { running, waiting } = clusterProgress(status);
   const { waiting: blockedCount = 0 } = status.tasks;
   const idle = status.threads - running;
@@ -183,7 +183,7 @@ function* idleThreads({ status }: ClusterSnapshot): Generator<Advice> {
 }
 
 /** Applies if the spilled results amount to at least 1 GiB and a fifth of all results held. */
-function* spilledResults({ status }: ClusterSnapshot): Generator<Advice> {
+function* spilledResults({ status }: ClusterOverview): Generator<Advice> {
   const { spilledBytes, heldBytes } = status.memory;
   if (spilledBytes < heldBytes / 5 || spilledBytes < 2 ** 30) return;
   yield {

@@ -8,7 +8,7 @@ import {
   type FunctionWarning,
   findTaskSetUp,
   item,
-  Snapshot,
+  SavedValues,
   type StoredModules,
 } from "@acme/serialize";
 import { type KeyResolver, ReferenceResolver, RemoteValue } from "./references.js";
@@ -18,7 +18,7 @@ import type { AnyFunction, CallsToPack, PackedCalls, PackingAttempt } from "./ta
 export interface PackContext {
   readonly name: KeyResolver;
   /** An earlier copy of the arguments and captured variables, to pack instead of their current values. */
-  readonly snapshot?: Snapshot | undefined;
+  readonly saved?: SavedValues | undefined;
   /** A cache for one graph or map, so that all its calls see the same captured values. */
   readonly templates?: TemplateCache | undefined;
   /** The module sources stored in the run folder, if the map has one. */
@@ -48,19 +48,19 @@ export function packCalls(calls: CallsToPack, context: PackContext): Promise<Pac
   return context.packFunction?.(calls, context) ?? packWhenKeysKnown(calls, context, packOnce);
 }
 
-/** Like {@link packCalls}, but adds the program's set-up unless the caller has a snapshot, as a map does. */
+/** Like {@link packCalls}, but adds the program's set-up unless the caller has saved values, as a map does. */
 export function packWithSetUp(calls: CallsToPack, context: PackContext): Promise<PackedCalls> {
   const args = [...(calls.callArgs[0] ?? []), ...calls.shared];
-  const steps = context.snapshot === undefined ? findTaskSetUp(calls.fn, args) : [];
+  const steps = context.saved === undefined ? findTaskSetUp(calls.fn, args) : [];
   if (steps.length === 0) return packCalls(calls, context);
-  const snapshot = new Snapshot((value) => value instanceof RemoteValue);
-  const copied = snapshot.take({ calls, steps });
-  snapshot.setUp = copied.steps;
-  return packCalls(copied.calls, { ...context, snapshot });
+  const saved = new SavedValues((value) => value instanceof RemoteValue);
+  const copied = saved.take({ calls, steps });
+  saved.setUp = copied.steps;
+  return packCalls(copied.calls, { ...context, saved });
 }
 
 /**
- * Retries packing until all futures in the calls have keys. Retries use a snapshot, so they do not see
+ * Retries packing until all futures in the calls have keys. Retries use saved values, so they do not see
  * later changes to the arguments.
  */
 export async function packWhenKeysKnown<C extends CallsToPack>(
@@ -68,18 +68,18 @@ export async function packWhenKeysKnown<C extends CallsToPack>(
   context: PackContext,
   attempt: (calls: C, context: PackContext) => PackingAttempt | Promise<PackingAttempt>,
 ): Promise<PackedCalls> {
-  let { snapshot } = context;
+  let { saved } = context;
   let currentCalls = calls;
   const name = (value: RemoteValue) => {
     const keyOrPromise = context.name(value);
-    if (typeof keyOrPromise !== "string" && snapshot === undefined) {
-      snapshot = new Snapshot((each) => each instanceof RemoteValue);
-      currentCalls = snapshot.take(currentCalls);
+    if (typeof keyOrPromise !== "string" && saved === undefined) {
+      saved = new SavedValues((each) => each instanceof RemoteValue);
+      currentCalls = saved.take(currentCalls);
     }
     return keyOrPromise;
   };
   for (;;) {
-    const { waitFor, ...packed } = await attempt(currentCalls, { ...context, name, snapshot });
+    const { waitFor, ...packed } = await attempt(currentCalls, { ...context, name, saved });
     if (waitFor.length === 0) return packed;
     await Promise.all(waitFor);
   }
@@ -95,7 +95,7 @@ async function packOnce(calls: CallsToPack, context: PackContext): Promise<Packi
   const warnings = [...template.warnings];
   for (const packed of packedArgs)
     if (packed.warnings.length > 0) warnings.push(...packed.warnings);
-  const setUp = context.snapshot?.setUp;
+  const setUp = context.saved?.setUp;
   return {
     ...{ template, packedArgs, waitFor: [...names.waitFor, ...waitFor] },
     warnings: setUp

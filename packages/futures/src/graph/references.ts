@@ -3,7 +3,7 @@
 // then sent only once per graph.
 import { expectKind } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
-import type { Snapshot } from "@acme/serialize";
+import type { SavedValues } from "@acme/serialize";
 import { FutureUseError } from "../errors.js";
 import { clientLimits } from "../limits.js";
 import type { PackedValue } from "./task-batch.js";
@@ -64,13 +64,13 @@ export type KeyResolver = (value: RemoteValue) => string | Promise<void>;
  */
 export class ReferenceResolver {
   readonly waitFor = new Set<Promise<void>>();
-  readonly snapshot: Snapshot | undefined;
+  readonly saved: SavedValues | undefined;
   readonly #name: KeyResolver;
   readonly #copies = new ByteRangeMap<Uint8Array>();
 
-  constructor({ name, snapshot }: { name: KeyResolver; snapshot?: Snapshot | undefined }) {
+  constructor({ name, saved }: { name: KeyResolver; saved?: SavedValues | undefined }) {
     this.#name = name;
-    this.snapshot = snapshot;
+    this.saved = saved;
   }
 
   readonly refOf = (value: object): string | undefined => {
@@ -83,7 +83,7 @@ export class ReferenceResolver {
 
   /** Copies a buffer, since the user may modify it after the next `await`. Equal views share one copy. */
   readonly ownBytes = (bytes: Uint8Array): Uint8Array =>
-    this.waitFor.size > 0 || this.snapshot?.owns(bytes.buffer)
+    this.waitFor.size > 0 || this.saved?.owns(bytes.buffer)
       ? bytes
       : this.#copies.getOrCreate(bytes, () => copyBuffer(bytes));
 }

@@ -37,8 +37,8 @@ class SourceReference extends RemoteValue {
 export const pythonPacker = (info: PythonFunctionInfo): Packer => ({
   pack(calls, context) {
     const target = (names: ReferenceResolver) => names.refOf(new SourceReference(info)) as string;
-    return packWhenKeysKnown({ ...calls, keywords: info.keywords }, context, (snapshot, attempt) =>
-      pickleCalls({ ...snapshot, target, lang: "py" }, attempt),
+    return packWhenKeysKnown({ ...calls, keywords: info.keywords }, context, (saved, attempt) =>
+      pickleCalls({ ...saved, target, lang: "py" }, attempt),
     );
   },
   mpiUnsupportedReason: () => "ranks is for functions of JavaScript: Python has mpi4py of its own",
@@ -82,7 +82,7 @@ export const packByName: Pack = async (calls, context) => {
     );
   }
   const target = () => jsCallable({ module: importedFunction.url, export: importedFunction.name });
-  return packWhenKeysKnown(calls, context, (snapshot, attempt) =>
-    pickleCalls({ ...snapshot, target, keywords: {}, lang: "js" }, attempt),
+  return packWhenKeysKnown(calls, context, (saved, attempt) =>
+    pickleCalls({ ...saved, target, keywords: {}, lang: "js" }, attempt),
   );
 };

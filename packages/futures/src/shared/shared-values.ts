@@ -13,7 +13,7 @@ import {
   withdrawableOps,
   wrongArgument,
 } from "@acme/protocol";
-import { Snapshot } from "@acme/serialize";
+import { SavedValues } from "@acme/serialize";
 import type { Client } from "../client.js";
 import {
   type ClientOption,
@@ -190,7 +190,7 @@ function isTimeout(error: unknown): boolean {
 
 /** Returns the request fields for a value or future. Copies the value, since it may be sent much later. */
 export async function toRequestFields(value: unknown): Promise<{ key?: string; data?: unknown }> {
-  if (!(value instanceof Future)) return { data: new Snapshot().take(value) ?? null };
+  if (!(value instanceof Future)) return { data: new SavedValues().take(value) ?? null };
   const key = await value.submitted();
   await value.whenQueued();
   return { key };

@@ -164,8 +164,8 @@ const redirection = /(?<![>=-])>(?![>&=])\s*(?!\/dev\/)([^\s;&|<>()'"{}$]+)(?=$|
  * shell would otherwise compute its remaining calls with different settings.
  */
 function rejectChangedVariables({ script }: CommandSpec): void {
-  // The plan compares possible credentials, whose states only their owner can make. Earlier releases stored nothing
-  // for an empty variable.
+  // The plan compares possible credentials, whose states only their owner can make. A stored run may have no
+  // state for an empty variable.
   const isSame = (name: string, state: string) =>
     (mayBeCredential(name, process.env[name]) && state !== "") ||
     state === variableState(name) ||

@@ -83,7 +83,7 @@ export function commandCodeFiles(fn: AnyFunction): CodeFiles {
   return spec === undefined ? noCodeFiles : programFiles(spec);
 }
 
-/** The results of an earlier release have a `code_hash` that also covers the scripts which that one has found. */
+/** Adds the scripts that the `code_hash` of stored results covers, although a new hash would not. */
 export function withFormerScripts(files: CodeFiles, { formerScripts }: FileRecord): CodeFiles {
   const added = formerScripts.paths.filter((path) => !files.scripts.includes(path) && isFile(path));
   if (added.length === 0) return files;

@@ -14,7 +14,7 @@ import { endRun, pendingOutcome } from "../control/end-run.js";
 import { FolderHandle } from "../control/folder-handle.js";
 import { runWaitingSubmissions } from "../control/start-waiting.js";
 import { detachLimits } from "../core/detach-limits.js";
-import { snapshotInputs } from "../inputs/inputs.js";
+import { copyInputs } from "../inputs/inputs.js";
 import type { Coordinator, MemoryKill } from "../options/coordinator-info.js";
 import { programState } from "../options/program-state.js";
 import { MapRun } from "../run/map-run.js";
@@ -252,9 +252,9 @@ class RunCoordinator {
     const map = new MapRun({
       fn,
       cwd,
-      // A run of an earlier release has no stored arguments, and those of this process are acme's.
+      // A run may have no stored arguments, and those of this process are acme's.
       program: programState(restored.program ?? { args: [], names: [] }),
-      inputs: snapshotInputs(fn, inputs),
+      inputs: copyInputs(fn, inputs),
       only: run.only,
       coordinator: this.#describeCoordinator(await memoryKill),
       options: {

@@ -14,7 +14,7 @@ import { awaitStages, stagesInProgress } from "../control/await-stages.js";
 import { endRun, pendingOutcome } from "../control/end-run.js";
 import type { FolderHandle } from "../control/folder-handle.js";
 import { detachLimits } from "../core/detach-limits.js";
-import { snapshotInputs } from "../inputs/inputs.js";
+import { copyInputs } from "../inputs/inputs.js";
 import { programState } from "../options/program-state.js";
 import { adaptErrorToFrontend } from "../report/advice.js";
 import { estimateMap } from "../run/trial-calls.js";
@@ -84,7 +84,7 @@ export async function submitDeferred(run: DetachRequest): Promise<number> {
       fn,
       cwd,
       program: programState(stored),
-      inputs: snapshotInputs(fn, inputs),
+      inputs: copyInputs(fn, inputs),
       only: run.only,
       comparison: "deferred",
       stageOutputs: await outputsOfStages(run),

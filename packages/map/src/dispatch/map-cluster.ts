@@ -38,7 +38,7 @@ import {
   decodeError,
   decodeValue,
   isPromise,
-  type Snapshot,
+  type SavedValues,
   type StoredModules,
   withFirstArgument,
 } from "@acme/serialize";
@@ -101,7 +101,7 @@ export interface MapTask {
   readonly task: (sent: SentCalls, ...shared: never[]) => Promise<CallsReport>;
   readonly shared: readonly unknown[];
   /** The values that functions had captured when the user started or resumed the map. */
-  readonly snapshot: Snapshot | undefined;
+  readonly saved: SavedValues | undefined;
   /** The source of a JavaScript function's modules at submission. */
   readonly stored: StoredModules | undefined;
   /** Prepares an executor for a JavaScript function, before it loads that function. */
@@ -201,13 +201,13 @@ export async function buildMapTask(
       : withFirstArgument(writeResults, { ...job, ...folder.job });
   // Workers use this name in warnings, errors and logs.
   Object.defineProperty(task, "name", { value: fn.name || "anonymous" });
-  const { shared, snapshot } = inputs;
+  const { shared, saved } = inputs;
   const placement = taskOptions(definition, isFunction && sharesGpus(definition));
   const limitsOf = inputs.requests && ((index: number) => limitsOfCall(definition, index));
   const batchMark = definition.coordinator ? `s${folder?.session}` : "";
   const common = {
     task,
-    snapshot,
+    saved,
     stored,
     setUp: isFunction ? withFirstArgument(setUpExecutor, { program, isObserved }) : undefined,
     scripts,
@@ -273,9 +273,7 @@ async function buildCallable(
 ): Promise<Pick<CallJob, "fn" | "prepare" | "python">> {
   const { fn, inputs, options, isHere } = definition;
   if (isHere) await applySetUp(fn);
-  const workerFunction = isHere
-    ? fn
-    : await wrapForTeam(fn, options.ranks, inputs.snapshot, stored);
+  const workerFunction = isHere ? fn : await wrapForTeam(fn, options.ranks, inputs.saved, stored);
   if (getPythonInfo(fn) === undefined) return { fn: workerFunction };
   return jobInProcess(definition, options.python as string, folder?.files.sources);
 }

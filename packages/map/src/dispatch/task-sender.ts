@@ -151,8 +151,8 @@ export class TaskSender implements CallSender {
     });
     const name = (value: RemoteValue) =>
       value instanceof KeyReference ? value.key : context.name(value);
-    const { snapshot, stored, setUp } = this.#task;
-    const mapContext = { ...context, name, snapshot, stored, setUp, templates: this.#templates };
+    const { saved, stored, setUp } = this.#task;
+    const mapContext = { ...context, name, saved, stored, setUp, templates: this.#templates };
     const calls = { fn: task as (...args: never[]) => unknown, callArgs, shared };
     const { template, packedArgs, warnings } = await packCalls(calls, mapContext);
     for (const { code, message } of warnings) this.#session.warnOnce(code, message);

@@ -3,7 +3,7 @@
 import type { TypedArray } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
 import { pluralize } from "@acme/runtime/text";
-import type { Snapshot } from "@acme/serialize";
+import type { SavedValues } from "@acme/serialize";
 import type { CallSize } from "../core/state.js";
 import { CallSizes } from "./call-sizes.js";
 import { inputLimits } from "./limits.js";
@@ -66,19 +66,19 @@ export class CallSource {
   readonly #sizes = new CallSizes();
   readonly #readers: readonly Reader[];
   readonly #count: number;
-  readonly #snapshot: Snapshot | undefined;
+  readonly #saved: SavedValues | undefined;
   #deliveredCount = 0;
   #requestedCount = 0;
   #isReading = false;
 
   /**
    * @param count - the number of calls, or Infinity to read until the inputs end
-   * @param snapshot - copies lazy values as they are read
+   * @param saved - copies lazy values as they are read
    * @throws ArgumentError for a generator that was read before
    */
-  constructor(columns: readonly Column[], count: number, snapshot?: Snapshot) {
+  constructor(columns: readonly Column[], count: number, saved?: SavedValues) {
     this.#count = count;
-    this.#snapshot = snapshot;
+    this.#saved = saved;
     let isAsync = false;
     this.#readers = columns.map((column) => {
       const { name, values, lazy } = column;
@@ -141,7 +141,7 @@ export class CallSource {
       this.#deliveredCount += 1;
       return results.map(({ value }, at) => {
         const { isLazy } = this.#readers[at] as Reader;
-        return isLazy && isMutable(value) ? (this.#snapshot?.take(value) ?? value) : value;
+        return isLazy && isMutable(value) ? (this.#saved?.take(value) ?? value) : value;
       });
     }
     // The inputs may end only if they all end together and the number of calls was not fixed.

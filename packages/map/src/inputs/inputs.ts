@@ -16,7 +16,7 @@ import {
 import { storageLimits } from "@acme/runs/limits";
 import { pluralize } from "@acme/runtime/text";
 import { isList, isPlainObject } from "@acme/runtime/values";
-import { findSetUp, type Parameter, parametersOf, Snapshot } from "@acme/serialize";
+import { findSetUp, type Parameter, parametersOf, SavedValues } from "@acme/serialize";
 import { commandSpec, requiredInputCount } from "../command/command.js";
 import type { CallRequests } from "./call-requests.js";
 import {
@@ -30,14 +30,14 @@ import { Each, Grid, NamedGrid, Shared } from "./markers.js";
 import { argumentName, parameterAt, parameterLabel, usesArguments } from "./parameters.js";
 
 /**
- * Snapshots the inputs for one session, since the program may modify them while calls are waiting. Lazy
+ * Copies the inputs for one session, since the program may modify them while calls are waiting. Lazy
  * values are copied when they are read.
  *
  * @param fn - the mapped function, whose captured variables are included
  * @param isHere - whether the calls run in this process, so that nothing stays behind
  */
-export function snapshotInputs(fn: AnyFunction, inputs: Inputs, isHere = false): Inputs {
-  const snapshot = new Snapshot((value) => value instanceof RemoteValue);
+export function copyInputs(fn: AnyFunction, inputs: Inputs, isHere = false): Inputs {
+  const saved = new SavedValues((value) => value instanceof RemoteValue);
   // The constructor copied the lists, but only shallowly.
   const hasMutableValues = ({ values }: Column) => Array.isArray(values) && values.some(isMutable);
   const mutableLists = inputs.columns.map((column) =>
@@ -46,17 +46,17 @@ export function snapshotInputs(fn: AnyFunction, inputs: Inputs, isHere = false):
   const captured = getPythonInfo(fn) === undefined ? fn : undefined;
   try {
     if (captured && commandSpec(fn) === undefined)
-      snapshot.setUp = findSetUp(fn, [...inputs.shared, ...mutableLists]);
+      saved.setUp = findSetUp(fn, [...inputs.shared, ...mutableLists]);
   } catch (error) {
     if (!isHere) throw error;
   }
-  const { setUp } = snapshot;
-  const copied = snapshot.take({ open: mutableLists, shared: inputs.shared, captured, setUp });
+  const { setUp } = saved;
+  const copied = saved.take({ open: mutableLists, shared: inputs.shared, captured, setUp });
   const columns = inputs.columns.map((column, at) => {
     const values = copied.open[at];
     return values === undefined ? column : { ...column, values, isOwn: values !== column.values };
   });
-  return makeInputs({ ...inputs, columns, shared: copied.shared, snapshot });
+  return makeInputs({ ...inputs, columns, shared: copied.shared, saved });
 }
 
 /**
@@ -334,7 +334,7 @@ export interface Inputs {
   /** One column for each per-call argument. */
   readonly columns: readonly Column[];
   /** The variables captured by the mapped function and by functions among the arguments. */
-  readonly snapshot?: Snapshot | undefined;
+  readonly saved?: SavedValues | undefined;
   /** The resources and time limit of each call, where the calls differ in them. */
   readonly requests?: CallRequests | undefined;
 }
@@ -343,11 +343,11 @@ export interface Inputs {
 type InputParts = Omit<Inputs, "isLazy" | "open" | "row">;
 
 export function makeInputs(parts: InputParts): Inputs {
-  const { columns, count, snapshot } = parts;
+  const { columns, count, saved } = parts;
   return {
     ...parts,
     isLazy: columns.some(({ values }) => values === undefined),
-    open: () => parts.growing ?? new CallSource(columns, count, snapshot),
+    open: () => parts.growing ?? new CallSource(columns, count, saved),
     row: (i) => columns.map((column) => requireValues(column)[i]),
   };
 }

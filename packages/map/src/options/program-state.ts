@@ -95,7 +95,7 @@ export async function storeProgram(
   renameSync(temporary, storedPath(storedRun));
 }
 
-/** Returns undefined for a run of an earlier release. If the record cannot be read, the command line is lost. */
+/** Returns undefined if the run has no such record. If the record cannot be read, the command line is lost. */
 export function storedProgram(storedRun: StoredRun): StoredProgram | undefined {
   try {
     const text = readTextNow(storedPath(storedRun));

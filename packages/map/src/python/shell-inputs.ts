@@ -11,7 +11,7 @@ import { type CallsAnswer, findInterpreter, type SignatureQuery } from "./interp
 /** This marker is left out of a run's code hash, so that runs which predate it still match their results. */
 export const namedArgumentsMarker = "<named arguments>";
 
-/** This marker is part of the code hash, because it changes the call: older runs passed the input as a dict. */
+/** This marker is part of the code hash, because it changes the call: without it, the input is passed as a dict. */
 const singleInputMarker = "<named inputs>";
 
 type Call = readonly unknown[];

@@ -1,5 +1,5 @@
-// Stops a map whose inputs or code were probably not meant as they would run, before it makes a call. A run that an
-// earlier release began in this way only gets warnings while it is unchanged, so that it can be finished.
+// Stops a map whose inputs or code were probably not meant as they would run, before it makes a call. A run that has
+// already begun in this way only gets warnings while it is unchanged, so that it can be finished.
 
 import { getPythonInfo } from "@acme/futures";
 import { isPlainObject } from "@acme/runtime/values";

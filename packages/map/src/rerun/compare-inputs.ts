@@ -138,7 +138,7 @@ async function keysWithEarlier(
   return keys.map((key, at) => (isSameCall(at) ? key : ""));
 }
 
-/** Explains the first added call that cannot be matched with the calls of an earlier release. */
+/** Explains the first added call that cannot be matched with calls that are stored in another format. */
 function partialMatchWarnings(
   inputs: Inputs,
   { ids = [], added, dropped }: MatchedCalls,

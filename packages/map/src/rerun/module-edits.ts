@@ -65,7 +65,7 @@ export class ModuleEdits {
     this.#sources = sources;
   }
 
-  /** What cannot be compared, as for results of earlier releases, counts whole. */
+  /** What cannot be compared, as without stored texts, counts whole. */
   readonly since: Evidence["editsSince"] = (basis, to, calls) => {
     const key = `${basis.code} ${[...basis.entries]} ${to} ${calls.revision} ${!!calls.isUnfinished}`;
     return getOrInsert(this.#answers, key, () => {
@@ -204,7 +204,7 @@ export class ModuleEdits {
     const inModules = this.#describe(changedCode(old, current, { entries: [found.root], uses }));
     const [, ...states] = entries[0] ?? [];
     const programs = states.map((one) => configs.read<StoredVariables>(one));
-    // An earlier release has stored no variables. If they are the same, only the files can differ.
+    // The run may have no stored variables. If they are the same, only the files can differ.
     if (programs[0] === undefined && hasSameFrame)
       programs.fill(programs[1] && { ...programs[1], stored: [] });
     const sideAt = (at: number): ConfigSide => ({

@@ -58,7 +58,7 @@ function readSearchRecord({ paths, run }: StoredRun): SearchRecord | undefined {
   return orElse(() => readJson<SearchRecord>(join(paths.folder, ".acme", file)), undefined);
 }
 
-/** Returns the cause of a call's error. Journals up to 0.5.0 lack it, so it is then taken from the error file. */
+/** Returns the cause of a call's error. If the journal lacks it, it is taken from the error file. */
 function readCause({ paths }: StoredRun, { id, failure }: CallState): string | undefined {
   if (failure === undefined || failure.cause !== undefined) return failure?.cause;
   const path = errorFilePath(paths, id);

@@ -68,7 +68,7 @@ const distinct = (texts: readonly string[]): string[] => [...new Set(texts)];
 export function commandLine([node = "", script = "", ...args]: readonly string[]): string {
   const isAcmeCommand = /(?:^|\/)acme(?:\.js)?$/.test(script);
   if (isAcmeCommand && args[0] === "serve") return "acme_js, from Python";
-  // The provenance of an earlier release has the private values too.
+  // A stored command line may still have the private values.
   const words = publicCommand(args).map((word) => shortenEnd(word, reportLimits.errorChars));
   const program = isAcmeCommand ? ["acme"] : [node.replace(/.*\//, ""), script];
   return [...program, ...words].filter(Boolean).map(shellQuote).join(" ");

@@ -94,7 +94,7 @@ export class MapRun<R, O extends Output = "files">
     return this;
   }
 
-  /** @internal Creates a new `MapRun` with the same snapshot of inputs and options. */
+  /** @internal Creates a new `MapRun` with the same copy of inputs and options. */
   clone(): MapRun<R, O> {
     return new MapRun(this.#computation.definition);
   }

@@ -63,7 +63,7 @@ export class SessionArguments {
       // An argument that cannot be encoded fails when it is sent.
       const key = await lazyCallKey(args, this.#inputs).catch(() => undefined);
       const earlier = stored.get(index);
-      // Earlier releases kept only the beginning of each argument.
+      // A stored key may have only the beginning of each argument.
       const differs = () =>
         earlier === undefined
           ? taken.differs(index, allArguments(this.#inputs, args))

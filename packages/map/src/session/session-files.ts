@@ -126,7 +126,7 @@ export class SessionFiles {
     this.sources = sources;
     const { files, plan: planned } = run.planned?.compared ?? {};
     this.#latestFiles = files;
-    // Without calls, no later step hashes what an interrupted session or an earlier release has left.
+    // Without calls, no later step hashes what an interrupted session or a migration has left.
     const isLeft = (path: string) =>
       planned?.pending.length === 0 && !hasHash(files?.survey.present.get(path) as FileStamp);
     const accepted = new Set(

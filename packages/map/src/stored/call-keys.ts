@@ -14,9 +14,9 @@ const hashIfLong = (text: string): string =>
   text.length < keyChars ? text : createHash("sha256").update(text).digest("base64");
 
 /** Returns the key of a call whose inputs are lazy, from its own arguments. */
-export async function lazyCallKey(args: readonly unknown[], { snapshot }: Inputs): Promise<string> {
+export async function lazyCallKey(args: readonly unknown[], { saved }: Inputs): Promise<string> {
   const valueKey: KeyFunction = async (value) =>
-    plainKey(value) ?? codeHash((await encodeValue(value, { refOf, snapshot })).frames);
+    plainKey(value) ?? codeHash((await encodeValue(value, { refOf, saved })).frames);
   const hash = createHash("sha256");
   for (const value of args)
     hash.update(`${await (isPlainObject(value) ? fieldsKey(value, valueKey) : valueKey(value))},`);
@@ -39,7 +39,7 @@ export async function callKeys(
   inputs: Inputs,
   usedPart?: (argument: unknown, at: number) => unknown,
 ): Promise<string[]> {
-  const { snapshot, count } = inputs;
+  const { saved, count } = inputs;
   // Cache the keys of shared values, so that each is encoded only once.
   const keyCache = new Map<unknown, string>();
   // The suffix of a Python reference says only where the value is stored.
@@ -49,7 +49,7 @@ export async function callKeys(
     const plain = plainKey(value, identifying);
     if (plain !== undefined) return plain;
     const key =
-      keyCache.get(value) ?? codeHash((await encodeValue(value, { refOf, snapshot })).frames);
+      keyCache.get(value) ?? codeHash((await encodeValue(value, { refOf, saved })).frames);
     keyCache.set(value, key);
     return key;
   };

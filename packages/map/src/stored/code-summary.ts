@@ -26,7 +26,7 @@ export function summarize(hash: string, data: StoredData | undefined): CodeSumma
     return { hash, keywords: marker };
   const { format, migration, streams, modules, settings, waived, folder, files, positional, path } =
     target.source.pickled;
-  // Without `settings`, the run would be taken for that of an earlier release.
+  // Without `settings`, the run would be taken for one that needs a migration.
   const kept = definedOnly({
     format,
     migration,
@@ -61,7 +61,7 @@ const summarizeScript = (script: BatchScript): BatchScript => ({
   ...script,
   bytes: "",
   variables: { always: {}, inJob: {}, locally: {} },
-  // Without the text, the script of an earlier release could not be hashed again.
+  // Without the text, a script without this list could not be hashed again.
   countedVariables: script.countedVariables ?? [],
   adopted: identifyScript(script, script).adopted,
 });

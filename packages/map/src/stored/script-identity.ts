@@ -9,7 +9,7 @@ type DescribedScript = Pick<BatchScript, "bytes" | "input" | "variables" | "coun
 const isFromSlurm = (name: string): boolean => /^SLURM_(?:SUBMIT_|ARRAY_|JOB_NAME$)/.test(name);
 
 /**
- * Returns the variables that are part of a script's identity. Earlier releases stored no such list; for them, these
+ * Returns the variables that are part of a script's identity. If the run has no such list, these
  * are the variables from `--export`, which are all but SLURM's.
  */
 const countedIn = ({ countedVariables, variables }: DescribedScript): readonly string[] =>

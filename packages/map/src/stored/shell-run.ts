@@ -12,7 +12,7 @@ import { storedCommand, storedKeywords } from "./stored-code.js";
 interface StoredShellRun {
   /** The batch script of a run of `acme sbatch`, as it was last submitted. */
   readonly script: BatchScript | undefined;
-  /** The value that was passed to `calledFromShell`, or undefined for older runs that did not record it. */
+  /** The value that was passed to `calledFromShell`, or undefined if the run has not recorded it. */
   readonly namedArguments: number | undefined;
   /** The arguments of its calls; undefined if they were too large to be stored. */
   calls(): Promise<readonly unknown[][] | undefined>;

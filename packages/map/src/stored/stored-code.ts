@@ -35,7 +35,7 @@ import {
   mapTexts,
   packFunction,
   relocate,
-  type Snapshot,
+  type SavedValues,
   type StoredModules,
   withCurrentModules,
 } from "@acme/serialize";
@@ -52,7 +52,7 @@ type Frames = readonly Uint8Array[];
 export interface Code {
   /** A hash of the code, independent of its position in the source file. */
   readonly hash: string;
-  /** The hash that an earlier version of acme has recorded for the same code. */
+  /** Another hash under which a stored run may have the same code. */
   readonly formerHash?: string | undefined;
   readonly frames: Frames;
   /** For a pickled Python function, its fingerprints in the format of the release that started its run. */
@@ -74,27 +74,27 @@ export const runsAsStored = (fn: AnyFunction): boolean =>
 /**
  * Serializes and hashes a function.
  *
- * @param snapshot - the variables that it had captured when the session was requested
+ * @param saved - the variables that it had captured when the session was requested
  * @throws FunctionShipError if the function cannot be serialized
  */
-export async function serializeCode(fn: AnyFunction, snapshot?: Snapshot): Promise<Code> {
+export async function serializeCode(fn: AnyFunction, saved?: SavedValues): Promise<Code> {
   const cachedCode = restoredCode.get(fn);
   if (cachedCode !== undefined) return cachedCode;
   const spec = commandSpec(fn);
   if (spec !== undefined) return commandCode(spec);
   const info = getPythonInfo(fn);
-  if (info === undefined) return javaScriptCode(fn, snapshot);
+  if (info === undefined) return javaScriptCode(fn, saved);
   const code = await pythonCode(info);
   const formerParts = getFormerMap(fn)?.parts;
   if (formerParts === undefined) return code;
   return { ...code, formerParts, formerHash: codeHash((await encodeParts(formerParts)).frames) };
 }
 
-async function javaScriptCode(fn: AnyFunction, snapshot: Snapshot | undefined): Promise<Code> {
-  const code = framesToCode((await packFunction(fn, { snapshot })).frames);
-  if (!isUnrelatedSetUp(snapshot?.setUp ?? [])) return code;
-  // Earlier releases stored no set-up.
-  const { frames } = await packFunction(fn, { snapshot, isWithoutSetUp: true });
+async function javaScriptCode(fn: AnyFunction, saved: SavedValues | undefined): Promise<Code> {
+  const code = framesToCode((await packFunction(fn, { saved })).frames);
+  if (!isUnrelatedSetUp(saved?.setUp ?? [])) return code;
+  // A stored run may have the same function without its set-up.
+  const { frames } = await packFunction(fn, { saved, isWithoutSetUp: true });
   return { ...code, formerHash: codeHash(frames) };
 }
 
@@ -169,7 +169,7 @@ async function decodeCode(frames: Frames): Promise<Code & { readonly command?: C
 export const encodeSummary = async ({ hash, frames }: Code): Promise<Frames> =>
   (await encodeValue(summarize(hash, await decodeData(frames)))).frames;
 
-/** Writes the summaries that earlier releases did not. Call it before their functions become private. */
+/** Writes the summaries that a run lacks. Call it before their functions become private. */
 export async function addSummaries(storedRun: StoredRun): Promise<void> {
   for (const version of storedRun.run.code) {
     const path = codeSummaryPath(storedRun.paths, storedHash(version));
@@ -295,7 +295,7 @@ async function pickledChanges(stored: Code, code: Code): Promise<string[] | unde
   );
 }
 
-/** Whether the run stores module sources. Runs of earlier releases and runs on Dask's workers do not. */
+/** Whether the run stores module sources. Those on Dask's workers do not, for example. */
 async function hasStoredModules(storedRun: StoredRun): Promise<boolean> {
   const { watched } = await FileRecord.read(storedRun, storedRun.run.place?.cwd ?? process.cwd());
   return (watched?.sources.length ?? 0) > 0;

@@ -37,8 +37,8 @@ export async function storeRequests(
 }
 
 /**
- * Returns the stored requests. Undefined if there are none, or if an older release has since updated the
- * inputs.
+ * Returns the stored requests. Undefined if there are none, or if the inputs have since been updated
+ * without them.
  *
  * @throws NoRunError if the record is damaged
  */

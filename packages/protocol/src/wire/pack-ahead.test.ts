@@ -72,7 +72,7 @@ describe("long values", () => {
     expect((list[150] as Serialized).frames).toEqual(payload.frames);
   });
 
-  it("are encoded incrementally from a snapshot", () => {
+  it("are encoded incrementally as they were at the start", () => {
     const items = numbers(1_000);
     let pauses = 0;
     const long = LongValue.list(items, (n) => [n, pauses]);

@@ -41,7 +41,7 @@ export type FieldNote = readonly [
   value: unknown,
 ];
 
-/** @internal Reads a result's field notes. Results stored by earlier releases have none. */
+/** @internal Reads a result's field notes. A stored result may have none. */
 export const readPickledNotes = (pickle: Uint8Array): readonly FieldNote[] =>
   (readBlock(pickle, notesSignature) ?? []) as FieldNote[];
 
@@ -53,7 +53,7 @@ export type PartNote = readonly [
   shape: readonly number[] | null,
 ];
 
-/** @internal Results stored by earlier releases have none. */
+/** @internal Reads a result's notes on its parts. A stored result may have none. */
 export const readPickledParts = (pickle: Uint8Array): readonly PartNote[] =>
   (readBlock(pickle, partsSignature) ?? []) as PartNote[];
 

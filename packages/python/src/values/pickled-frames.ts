@@ -56,6 +56,6 @@ export type FramePart =
   | readonly [path: readonly string[], kind: "frame", frame: Frame]
   | readonly [path: readonly string[], kind: "value" | "opened", value: unknown];
 
-/** @internal Results without frames have no parts, and neither have those of earlier releases. */
+/** @internal Reads the columns of a result's frames. A stored result may have none. */
 export const readPickledFrames = (pickle: Uint8Array): readonly FramePart[] =>
   (readBlock(pickle, signature) ?? []) as FramePart[];

@@ -314,7 +314,7 @@ export function fieldsIn(container: FileSummary | undefined): ContainerFields | 
     const text = container?.attributes.get(name);
     return typeof text === "string" ? (JSON.parse(text) as string[]) : undefined;
   });
-  // The containers of earlier releases have only the names.
+  // A stored container may have only the names.
   const text = container?.attributes.get(leftOutAttribute);
   return (
     stored && leftOut && { stored, leftOut, ...(typeof text === "string" && { leftOutText: text }) }

@@ -58,7 +58,7 @@ export interface DoneEntry
   readonly t: number;
   readonly i: number;
   readonly code: string;
-  /** Undefined in lines written by older releases. */
+  /** If a line lacks it, `revisionOfOlderLines` gives it. */
   readonly revision?: number | undefined;
   /** Set if it is an earlier version that this revision has restored. */
   readonly origin?: ResultInfo["origin"];

@@ -215,7 +215,7 @@ async function publishProvenance(
   });
 }
 
-/** Whether `provenance.json` shows private values, as those of earlier releases do. */
+/** Whether `provenance.json` shows private values. `closeRecords` removes them. */
 export const showsPrivateValues = async ({ provenance }: RunPaths): Promise<boolean> =>
   (await sessionsIn(provenance)).some(hasPrivateValues);
 
@@ -229,7 +229,7 @@ export async function hidePrivateValues(paths: RunPaths, guard: () => void): Pro
 export async function earlierAttributes(path: string): Promise<Attributes> {
   try {
     const stored = await decodeValue(readFrames(path), { onlyData: true });
-    // Earlier releases stored the commit here too.
+    // Stored attributes may have the commit too.
     const { git_commit: _, ...attributes } = stored as Attributes;
     return attributes;
   } catch {

@@ -64,7 +64,7 @@ export interface CodeVersion {
   readonly since: string;
   /** The first revision that used this version. Defaults to 0. */
   readonly revision?: number;
-  /** Set if an earlier release went on with this version, although the user had not accepted it. */
+  /** Only in stored runs: the run went on with this version, although the user had not accepted it. */
   readonly doubt?: string;
 }
 

@@ -193,7 +193,7 @@ export function fileNameOf(fn: { readonly name: string }): string {
   return isUnchanged ? name : toHashedFileName(fn);
 }
 
-/** The file name without a hash, as older releases used it. `größe` and `grüße` get the same name. */
+/** The file name without a hash, which a stored run may have. `größe` and `grüße` get the same name. */
 export function toPlainFileName(fn: { readonly name: string }): string {
   const name = fn.name.replaceAll(/[^A-Za-z0-9_.-]/g, "_").slice(0, storageLimits.nameChars);
   // A leading dot would hide the files, a leading dash looks like an option.

@@ -9,7 +9,7 @@ import {
   encodeValue,
   hashFrames,
   relocate,
-  type Snapshot,
+  type SavedValues,
   withCurrentModules,
 } from "@acme/serialize";
 import { NoRunError } from "../errors.js";
@@ -44,14 +44,14 @@ export interface EncodedInputs extends Pick<EncodedValue, "frames"> {
 
 /** @throws FunctionShipError if an argument cannot be serialized */
 export async function encodeInputs(
-  inputs: CallInputs & { readonly snapshot?: Snapshot | undefined },
+  inputs: CallInputs & { readonly saved?: SavedValues | undefined },
 ): Promise<EncodedInputs> {
   const columns = hasLazyInputs(inputs)
     ? undefined
     : inputs.columns.map(({ values = [] }) => Array.from(values));
-  const { count, layout, description, shared, snapshot } = inputs;
+  const { count, layout, description, shared, saved } = inputs;
   const document = { count, layout, description, shared, columns: columns ?? [] };
-  const { frames } = await encodeValue(document, { refOf, snapshot });
+  const { frames } = await encodeValue(document, { refOf, saved });
   const bytes = frames.reduce((sum, frame) => sum + frame.byteLength, 0);
   const stored = columns !== undefined && bytes <= recordLimits.inputsKeptBytes;
   return { frames, facts: { sha256: hashFrames(frames), bytes, stored } };

@@ -9,7 +9,7 @@ export interface CallUsage {
   readonly inThread?: true | undefined;
   /** Digests of the states from which the call has advanced its copies of random generators, by name. */
   readonly copiedStates?: Readonly<Record<string, string>> | undefined;
-  /** What version 0.5.0 and earlier stored instead, also of generators that calls now get streams of. */
+  /** What a stored run may have instead, also of generators that calls now get streams of. */
   readonly randomStates?: Readonly<Record<string, string>> | undefined;
 }
 

@@ -23,7 +23,7 @@ export interface CallEntries {
   readonly done: DoneEntry | undefined;
   /** The latest failure, unless the call has succeeded since. */
   readonly failed: FailedEntry | undefined;
-  /** True if an older release has marked the call's file as outdated. */
+  /** True if an `outdated` line has marked the call's file as outdated. */
   readonly isVoid: boolean;
 }
 
@@ -33,7 +33,7 @@ export interface ReplacedEntry {
   readonly replacedAt: number;
 }
 
-/** The revision under which a result was computed. Undefined in the lines of older releases. */
+/** The revision under which a result was computed. Undefined if its line has none. */
 const originOf = ({ origin, revision }: DoneEntry): number | undefined => origin?.[0] ?? revision;
 
 /** Stores the latest entry of one kind for each call. */
@@ -64,7 +64,7 @@ class LatestEntries<Entry> {
   }
 }
 
-/** A snapshot of the journal. Get one from `read`, and look calls up with `entriesOf`. */
+/** The journal as it was when it was read. Get one from `read`, and look calls up with `entriesOf`. */
 export class JournalIndex {
   /** One more than the highest call number in the journal. */
   end = 0;

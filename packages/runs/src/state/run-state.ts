@@ -1,4 +1,4 @@
-// A read-only snapshot of a run folder, used by resume, update, results, table, verify, tidy and detached
+// The state of a run folder at one time, used by resume, update, results, table, verify, tidy and detached
 // runs. It finds each call's newest complete result, and reports whether that is valid under the run's
 // current plan. A result can be in one of four places:
 // - the payload folder, which has one file per call;

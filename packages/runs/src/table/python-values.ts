@@ -31,7 +31,7 @@ export interface ResultForPython {
   read(): ValueData | Promise<ValueData>;
 }
 
-/** A snapshot of a run's results. */
+/** A run's results, as they were when it was opened. */
 export class PythonValues {
   readonly parts: RunParts;
   readonly #state: RunState;
@@ -76,7 +76,7 @@ export class PythonValues {
       .map((call) => this.#resultOf(call, contents.get(call.result)));
   }
 
-  /** Returns a result that may be newer than the snapshot, in a run that this process owns. */
+  /** Returns a result that may be newer than this state, in a run that this process owns. */
   inFolder(folder: string, position: number, written: WrittenResult): ResultForPython {
     const result = { written, folder, place: "payload" } as const;
     return this.#resultOf({ id: position, at: position, result });

@@ -39,7 +39,7 @@ export interface ReadResultsOptions extends WhichRun {
   readonly frame?: string | undefined;
 }
 
-/** A snapshot of a run's results from {@link readResults}. Iterating streams one row per call, in input order. */
+/** A run's results as {@link readResults} has found them. Iterating streams one row per call, in input order. */
 export interface RunResults<Fields extends object = Record<string, unknown>>
   extends AsyncIterable<Fields & ResultRow & Omit<CallDetails, keyof Fields>> {
   /** Number of rows. */
@@ -265,7 +265,7 @@ function impliedForm({ storedRun }: RunState, table: TableRows, result: StoredRe
   const { written, revision, origin, place, entry } = result;
   if ((written.shapes?.length ?? 1) + (written.apart?.length ?? 0) !== 1) return { of: "tuple" };
   if (storedRun.rules.layout !== null) return { of: "array" };
-  // Earlier releases recorded no forms, and the container has none. Only the other calls can tell then.
+  // A stored result may have no form, and the container has none. Only the other calls can tell then.
   const isUnknown =
     (origin?.[0] ?? revision) <= lastEarlierRevision(storedRun.run) ||
     (place === "container" && entry === undefined);

@@ -1,5 +1,5 @@
 // JavaScript has one number type, and whole numbers reach Python as `int`. A float such as `1.0` is
-// therefore boxed in a `Number` object, which the codec, snapshots and `JSON.stringify` all understand.
+// therefore boxed in a `Number` object, which the codec, `SavedValues` and `JSON.stringify` all understand.
 import { isPlainObject } from "./objects.js";
 
 /** A whole number that Python should receive as a `float`. */

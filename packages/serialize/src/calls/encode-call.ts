@@ -64,7 +64,7 @@ export async function encodeTemplate(
   const functionPromise = packFunction(template.fn, options);
   const classesPromise = encodeClasses();
   const { stored, setUp } = template;
-  const steps = options.snapshot?.setUp ?? [];
+  const steps = options.saved?.setUp ?? [];
   if (argsKey === undefined || stored !== undefined || setUp !== undefined || steps.length > 0) {
     const sharedPromise = encodeShared(template.args, options);
     return joinParts(...(await Promise.all([functionPromise, sharedPromise, classesPromise])), {
@@ -261,7 +261,7 @@ export async function encodeValues(
   const memo = new Map<object, MaybePromise<Description>>();
   // Start all values at once, because captured variables could change while waiting for another value.
   const completions = unfinished.map(async ({ index, encoder }) => {
-    const writeResult = writeFunctions(encoder, { snapshot: options.snapshot, memo });
+    const writeResult = writeFunctions(encoder, { saved: options.saved, memo });
     const { warnings } = isPromise(writeResult) ? await writeResult : writeResult;
     encoded[index] = encoder.finish(warnings);
   });

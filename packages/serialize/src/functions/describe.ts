@@ -25,7 +25,7 @@ import { moduleWarnings, sourceWarnings } from "./function-warnings.js";
 import { findReference, staticExport } from "./imports.js";
 import { sourceCode } from "./source-code.js";
 
-/** Replaces a function's captured values in its description, for example with snapshot copies. */
+/** Replaces a function's captured values in its description, for example with saved copies. */
 type CaptureMapper = (values: readonly unknown[]) => readonly unknown[];
 
 const presetDescriptions = new WeakMap<object, Description>();

@@ -43,12 +43,12 @@ export interface PackedFunction {
 
 /** Options for packing a function. */
 export interface PackOptions extends Omit<EncodeOptions, "isResult"> {
-  /** Whether to leave out the snapshot's set-up. */
+  /** Whether to leave out the set-up of the saved values. */
   readonly isWithoutSetUp?: boolean | undefined;
 }
 
-const setUpStepsOf = ({ snapshot, isWithoutSetUp }: PackOptions) =>
-  (isWithoutSetUp ? undefined : snapshot?.setUp) ?? [];
+const setUpStepsOf = ({ saved, isWithoutSetUp }: PackOptions) =>
+  (isWithoutSetUp ? undefined : saved?.setUp) ?? [];
 
 /** A packed function and the parts it was made of. */
 interface PackedParts {

@@ -21,7 +21,7 @@ test("a function is sent with its current values, however they changed", () => {
   for (const [name, { here, away, later }] of Object.entries(printed.results)) {
     expect(new Set(here).size, name).toBeGreaterThan(1);
     expect(away, name).toEqual(here);
-    // A snapshot has what functions captured, but not their own fields.
+    // The saved values have what functions captured, but not their own fields.
     if (name !== "property" && name !== "renamed") expect(later, name).toEqual(here);
   }
 });

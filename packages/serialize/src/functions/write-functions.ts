@@ -36,14 +36,14 @@ import { sourceCode } from "./source-code.js";
 
 /** Options for encoding a value. */
 export interface EncodeOptions extends WalkOptions {
-  /** If given, functions are sent with the captured values recorded in this snapshot. */
-  readonly snapshot?: SnapshotFunctions | undefined;
+  /** If given, functions are sent with the captured values that were saved here. */
+  readonly saved?: SavedFunctions | undefined;
 }
 
-/** The parts of a snapshot that the encoder uses. */
-interface SnapshotFunctions extends NonNullable<WalkOptions["snapshot"]> {
+/** The parts of `SavedValues` that the encoder uses. */
+interface SavedFunctions extends NonNullable<WalkOptions["saved"]> {
   readonly setUp?: readonly object[] | undefined;
-  /** Returns undefined if the function is not in the snapshot or could not be described. */
+  /** Returns undefined if the function was not saved or could not be described. */
   descriptionOf(target: object): MaybePromise<Description | undefined>;
 }
 
@@ -58,7 +58,7 @@ interface WrittenFunctions {
   readonly functions: WrittenFunction[];
 }
 
-interface WriteOptions extends Pick<EncodeOptions, "snapshot"> {
+interface WriteOptions extends Pick<EncodeOptions, "saved"> {
   /** Whether classes and per-worker values get an identity that is stable across documents. Default true. */
   readonly identify?: boolean;
   /** Finished and pending descriptions, shared by the values of a batch. */
@@ -68,7 +68,7 @@ interface WriteOptions extends Pick<EncodeOptions, "snapshot"> {
 /** Describes and writes every pending function of a walk. */
 export function writeFunctions(
   encoder: GraphEncoder,
-  { snapshot, identify = true, memo = new Map() }: WriteOptions,
+  { saved, identify = true, memo = new Map() }: WriteOptions,
 ): MaybePromise<WrittenFunctions> {
   const written: WrittenFunctions = { warnings: [], functions: [] };
   const add = (next: PendingFunction, description: Description): void => {
@@ -83,11 +83,11 @@ export function writeFunctions(
   const describe = ({ target, path }: PendingFunction): MaybePromise<Description> => {
     const cached = memo.get(target);
     if (cached !== undefined) return cached;
-    const described = whenReady(snapshot?.descriptionOf(target), (taken) => {
+    const described = whenReady(saved?.descriptionOf(target), (taken) => {
       return taken ?? describeFunction(target, describePath(path));
     });
     return whenReady(described, (plain) =>
-      identify ? withIdentity(target, plain, { snapshot, path }) : plain,
+      identify ? withIdentity(target, plain, { saved, path }) : plain,
     );
   };
   // Iterate instead of recursing, because a document may have thousands of functions.
@@ -128,7 +128,7 @@ export function hasOwnState(fn: object): boolean {
 
 const identities = new WeakMap<object, string | null>();
 
-interface IdentityOptions extends Pick<EncodeOptions, "snapshot"> {
+interface IdentityOptions extends Pick<EncodeOptions, "saved"> {
   /** The path by which the encoder reached the function. */
   readonly path: readonly Step[];
   readonly isFactory?: boolean;
@@ -164,11 +164,11 @@ function withIdentity(
 /** Hashes a function with its captures, by encoding it on its own. Returns null if it cannot be serialized. */
 function contentIdentity(
   target: object,
-  { snapshot, path, isFactory = false }: IdentityOptions,
+  { saved, path, isFactory = false }: IdentityOptions,
 ): MaybePromise<string | null> {
   const cached = identities.get(target);
   if (cached !== undefined) return cached;
-  const encoder = new GraphEncoder({ snapshot });
+  const encoder = new GraphEncoder({ saved });
   const root = encoder.functionNode(target, path);
   const cacheIdentity = (identity: string | null) => {
     identities.set(target, identity);
@@ -181,7 +181,7 @@ function contentIdentity(
     return cacheIdentity(null);
   };
   try {
-    const writing = writeFunctions(encoder, { snapshot, identify: false });
+    const writing = writeFunctions(encoder, { saved, identify: false });
     const result = whenReady(writing, ({ functions }) => {
       const identity = hashFrames(encoder.finish([], root).frames);
       // Do not cache a stateful class, whose captures and static fields may change.

@@ -46,7 +46,7 @@ import { keyOf, mutators, runsAtOnce, type Use, usesIn } from "./uses.js";
  * @throws FunctionShipError if calls would not give the values of a loop
  * @example
  * ```ts
- * snapshot.setUp = snapshot.take(findSetUp(fn, args));
+ * saved.setUp = saved.take(findSetUp(fn, args));
  * ```
  */
 export function findSetUp(

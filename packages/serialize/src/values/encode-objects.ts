@@ -38,7 +38,7 @@ import { temporalData } from "./temporal.js";
 export interface ValueWalk {
   readonly buffers: BufferCollector;
   /** Provides the results of custom `encode` functions that were recorded earlier. */
-  readonly snapshot: { formOf(value: object): unknown } | undefined;
+  readonly saved: { formOf(value: object): unknown } | undefined;
   /** Writes a child, keeping track of where it is for messages. */
   writeChild(
     parent: Container,
@@ -75,7 +75,7 @@ export function encodeExotic(encoder: ValueWalk, visit: Visit): void {
   if (custom !== undefined) {
     const node: unknown[] = [mark, tag.custom, encoder.functionNode(custom.decode), null];
     parent[key] = node;
-    const data = encoder.snapshot?.formOf(value) ?? custom.encode(value);
+    const data = encoder.saved?.formOf(value) ?? custom.encode(value);
     encoder.writeChild(node as never, 3, { phrase: "encoded form" }, data, visit.depth);
     return;
   }

@@ -38,8 +38,8 @@ export interface WalkOptions {
   readonly refOf?: ((value: object) => string | undefined) | undefined;
   /** Copies a large buffer, so that later changes to it are not sent. Small buffers are always copied. */
   readonly ownBytes?: ((bytes: Uint8Array) => Uint8Array) | undefined;
-  /** A snapshot taken earlier of the values. */
-  readonly snapshot?: ValueWalk["snapshot"];
+  /** The values as they were saved earlier. */
+  readonly saved?: ValueWalk["saved"];
   /** Whether the values are task results, which changes the advice in error messages. */
   readonly isResult?: boolean | undefined;
 }
@@ -83,8 +83,8 @@ export class GraphEncoder implements ValueWalk {
     this.buffers = new BufferCollector(options.ownBytes);
   }
 
-  get snapshot(): ValueWalk["snapshot"] {
-    return this.#options.snapshot;
+  get saved(): ValueWalk["saved"] {
+    return this.#options.saved;
   }
 
   /** Encodes a value that becomes the whole document; functions inside stay pending. */

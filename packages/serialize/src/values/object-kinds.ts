@@ -1,4 +1,4 @@
-// Classifies objects for the encoder and for snapshots. In order: `nativeBase` finds an object's built-in base
+// Classifies objects for the encoder and for `SavedValues`. In order: `nativeBase` finds an object's built-in base
 // type, `liveKind` recognizes objects that are tied to this process and gives advice for them, `getConstructorCall`
 // covers those that are recreated from their settings, and `ownEntries` lists the properties to send.
 import { EventEmitter } from "node:events";

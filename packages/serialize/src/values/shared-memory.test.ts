@@ -1,7 +1,7 @@
 // Shared memory arrives as a copy, which must not go unmentioned.
 import { expect, it } from "vitest";
 import { encodeItems, encodeTemplate } from "../calls/encode-call.js";
-import { Snapshot } from "../calls/snapshot.js";
+import { SavedValues } from "../calls/saved-values.js";
 
 const over = (memory: ArrayBufferLike) => ({
   buffer: memory,
@@ -11,11 +11,11 @@ const over = (memory: ArrayBufferLike) => ({
 });
 
 async function warningsOf(value: unknown): Promise<string[][]> {
-  const snapshot = new Snapshot();
+  const saved = new SavedValues();
   const encoded = [
     await encodeTemplate({ fn: () => value, args: [] }),
     await encodeTemplate({ fn: () => 1, args: [value] }),
-    ...(await encodeItems([[value, value], snapshot.take([value])], { snapshot })),
+    ...(await encodeItems([[value, value], saved.take([value])], { saved })),
   ];
   return encoded.map(({ warnings }) => warnings.map(({ message }) => message.split(",")[0] ?? ""));
 }

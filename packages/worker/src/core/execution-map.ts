@@ -51,7 +51,7 @@ export class ExecutionMap<Value extends object> {
     return this.#size === 0 ? undefined : this.#values[this.#first];
   }
 
-  /** Returns a snapshot of the values, oldest first. */
+  /** Returns a copy of the values, oldest first. */
   values(): Value[] {
     return this.#values.slice(this.#first, this.#end).filter((value) => value !== undefined);
   }

@@ -4,7 +4,7 @@
 import type { JobTime, RunJob } from "@acme/futures";
 import { dispatchLimits } from "../limits.js";
 
-/** A call that is running at the end of its job. Records from earlier releases lack `job`, `endMs` and `count`. */
+/** A call that is running at the end of its job. Stored records may lack `job`, `endMs` and `count`. */
 export interface TimeLimitCutoff extends JobTime {
   readonly worker: string;
   /** In how many jobs the call has run until the end, including this one. */

@@ -83,7 +83,7 @@ export async function toMapOnDisk(
 }
 
 export async function packMap({ fn, inputs }: MapOnDisk): Promise<PackedMap> {
-  const code = await serializeCode(fn, inputs.snapshot);
+  const code = await serializeCode(fn, inputs.saved);
   const objectFiles = getPickled(fn)?.files;
   return { code, inputs: await encodeInputs(inputs), requests: inputs.requests, objectFiles };
 }
@@ -214,7 +214,7 @@ const ignorePatterns = ({ options }: MapOnDisk, run: RunFile): readonly string[]
 export function needsRevision({ state, calls, compared }: ProposedPlan): boolean {
   const { run } = state.storedRun;
   if (run.code.length === 0) return false;
-  // The results of an earlier release are known by their revisions.
+  // Migrated results are known by their revisions, so new ones need another.
   const hasCalls = compared.plan.pending.length > 0 || run.count === null;
   const migrates = hasCalls && (run.revision ?? 0) <= lastEarlierRevision(run);
   // Replacing a lost result needs a new revision. Otherwise, after a crash, the old journal entry could be

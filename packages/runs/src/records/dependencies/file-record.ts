@@ -30,7 +30,7 @@ import { type Answers, readAnswers } from "./stops.js";
 export interface WatchedFiles {
   /** When the files were checked before the calls started. A file unchanged since then has a recorded version. */
   readonly lookedMs: number;
-  /** Since when an earlier release observed programs and compiled libraries, if it did. */
+  /** Only in stored runs; see `withEarlierResults`. */
   readonly observedSinceMs?: number | undefined;
   /** Set if the user has turned that observation off for the accepted plan. */
   readonly isObservingOff?: true | undefined;
@@ -51,7 +51,7 @@ export interface WatchedFiles {
   readonly sources: readonly (readonly [path: string, sha256: string])[];
 }
 
-/** Earlier releases put the scripts that a command's scripts run into its `code_hash`, up to the revision `until`. */
+/** The scripts that a command's scripts run, and that its `code_hash` covers up to the revision `until`. */
 interface FormerScripts {
   readonly until: number;
   readonly paths: readonly string[];
@@ -94,9 +94,9 @@ export class FileRecord {
   inputFiles: NonNullable<StoredRecord["inputFiles"]>;
   /** What the answers to stops have decided beyond acceptances. It is not saved. */
   readonly answers: Pick<Answers, "givenUp" | "inputs">;
-  /** True if the run is new, or was started by a release that recorded no files. */
+  /** True if the run is new, or has recorded no files. */
   readonly isFirst: boolean;
-  /** Undefined before the first plan, and in some runs of earlier releases. */
+  /** Undefined before the first plan. A stored run may also lack it. */
   watched: WatchedFiles | undefined;
   /** They stay in the hash while any result of those revisions is left. */
   formerScripts: FormerScripts;

@@ -26,7 +26,7 @@ const mergingPrefix = "1-";
 
 /**
  * @param moveFrom - translates the paths of calls that ran in another working directory
- * @returns also the revisions in which an earlier release did not observe all calls
+ * @returns also the revisions whose converted lines had gaps
  * @throws errors of the file system
  */
 export async function readObservations(

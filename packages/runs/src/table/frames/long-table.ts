@@ -14,7 +14,7 @@ import type { RunParts } from "../run-parts.js";
 import { FrameColumns } from "./frame-columns.js";
 import { isFrameType, type ResultFrame } from "./result-frames.js";
 
-/** Whether a part is no frame here, but may be one with rows in Python. Earlier releases stored no columns. */
+/** Whether a part is no frame here, but may be one with rows in Python. Its columns are not stored. */
 export const isUnreadFrame = ({ frame, value, type }: ResultPart): boolean =>
   frame === undefined && isFrameType(type ?? (value instanceof PythonObject ? value.typeName : ""));
 

@@ -32,7 +32,7 @@ it("removes unwanted entries, and still accepts new ones", () => {
   expect([...record.select(all)]).toEqual([...given.slice(1_500), entry(9_000)]);
 });
 
-it("returns a snapshot from the time of selection", () => {
+it("returns the entries from the time of selection", () => {
   const record = recordOf([entry(1), entry(2)]);
   const asked = record.select(all);
   record.add(...entry(3));

@@ -1,6 +1,6 @@
 // Describes the state for people: explains why a task is not running, and builds state dumps in the format
-// of Dask's cluster dumps. Long parts of a dump are generated during encoding, so it is not an atomic
-// snapshot. Programs must not depend on the wording.
+// of Dask's cluster dumps. Long parts of a dump are generated during encoding, so it does not show a single
+// moment. Programs must not depend on the wording.
 //
 // The file has two independent halves: `explain`, with one helper per task state, and `dump`.
 import { LongValue, type TaskKey, type WireKey, wireKey } from "@acme/protocol";

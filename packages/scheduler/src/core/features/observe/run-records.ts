@@ -348,7 +348,7 @@ interface EndedPart {
   marks: number[] | Int32Array;
 }
 
-/** A snapshot of selected entries, which are unpacked lazily. */
+/** The entries at the time of their selection, which are unpacked lazily. */
 interface SelectedTasks extends Iterable<[TaskKey, number]> {
   readonly length: number;
 }

@@ -84,7 +84,7 @@ describe("the stream of runs", () => {
     expect(decodeMessage(encodeMessage(answer))).toEqual([]);
   });
 
-  it("returns a snapshot that excludes runs ending later", () => {
+  it("returns a selection that excludes runs ending later", () => {
     const stream = recorded(10, 20);
     const answer = queryRuns(stream, {});
     for (let i = 0; i < 2 * coreLimits.taskStreamLength; i++) {

@@ -1,6 +1,6 @@
 // What was taken stays as it was, whatever becomes of the values meanwhile.
 import { expect, test } from "vitest";
-import { decodeValue, encodeValue, registerClass, Snapshot } from "../index.js";
+import { decodeValue, encodeValue, registerClass, SavedValues } from "../index.js";
 
 class Subject {
   band = 1;
@@ -23,8 +23,8 @@ class Secret {
   }
 }
 
-const sent = async (value: unknown, snapshot: Snapshot) =>
-  (await decodeValue((await encodeValue(value, { snapshot })).frames)) as never;
+const sent = async (value: unknown, saved: SavedValues) =>
+  (await decodeValue((await encodeValue(value, { saved })).frames)) as never;
 
 test("later changes to nested data, buffers and instances have no effect", async () => {
   const shared = { deep: [1, { x: 1 }] as [number, { x: number }] };
@@ -42,7 +42,7 @@ test("later changes to nested data, buffers and instances have no effect", async
     cycle: undefined as unknown,
   };
   value.cycle = value;
-  const taken = new Snapshot().take(value);
+  const taken = new SavedValues().take(value);
   shared.deep[1].x = 2;
   value.image.fill(9);
   value.bytes.write("zz");
@@ -73,11 +73,11 @@ test("functions keep their captured values, also when nested in data", async () 
   const settings = { offset: 1 };
   const scale = (x: number) => x * factor;
   const f = (x: number) => scale(x) + settings.offset;
-  const snapshot = new Snapshot();
-  const options = snapshot.take({ f });
+  const saved = new SavedValues();
+  const options = saved.take({ f });
   factor = 100;
   settings.offset = 100;
-  const { f: loaded } = (await sent(options, snapshot)) as { f: typeof f };
+  const { f: loaded } = (await sent(options, saved)) as { f: typeof f };
   expect(loaded(3)).toBe(7);
   expect(options.f(3)).toBe(400);
 });
@@ -88,17 +88,17 @@ test("an instance with a custom encoding is encoded immediately", async () => {
     decode: (x: number) => new Secret(x),
   });
   const secret = new Secret(1);
-  const snapshot = new Snapshot();
-  const taken = snapshot.take([secret]);
+  const saved = new SavedValues();
+  const taken = saved.take([secret]);
   secret.change(2);
-  const [back] = (await sent(taken, snapshot)) as [Secret];
+  const [back] = (await sent(taken, saved)) as [Secret];
   expect(back.reveal()).toBe(1);
 });
 
 test("overlapping windows of a signal are not copied one by one", () => {
   const signal = new Float64Array(10_000).map((_, i) => i);
   const windows = Array.from({ length: 5_000 }, (_, i) => signal.subarray(i, i + 5_000));
-  const taken = new Snapshot().take(windows);
+  const taken = new SavedValues().take(windows);
   signal.fill(0);
   expect(taken[4_000]?.[7]).toBe(4_007);
   expect(new Set(taken.map(({ buffer }) => buffer)).size).toBeLessThan(5);
@@ -111,6 +111,6 @@ test("values that cannot be copied are left to the encoder", () => {
       throw new Error("no");
     },
   };
-  expect(new Snapshot().take([promise])[0]).toBe(promise);
-  expect(new Snapshot().take(throwing)).toBe(throwing);
+  expect(new SavedValues().take([promise])[0]).toBe(promise);
+  expect(new SavedValues().take(throwing)).toBe(throwing);
 });

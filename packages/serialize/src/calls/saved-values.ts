@@ -1,4 +1,4 @@
-// A program may change a value after submitting it, but before it is serialized. `Snapshot` prevents that from
+// A program may change a value after submitting it, but before it is serialized. `SavedValues` prevents that from
 // affecting the task: it copies the data at once, and records the variables that functions capture. Values that
 // cannot be copied are left for the encoder to reject or send by name.
 
@@ -23,7 +23,7 @@ import {
 } from "../values/object-kinds.js";
 import { hasNamedProperties } from "../values/plain.js";
 
-/** Marks an immutable handle that keeps a remote resource alive. The snapshot holds the original, not a copy. */
+/** Marks an immutable handle that keeps a remote resource alive. The original is saved, not a copy. */
 const handleKey = Symbol.for("acme.handle");
 
 /** Tracks how much of a buffer has been copied for its views. */
@@ -34,21 +34,21 @@ interface BufferUsage {
 }
 
 /**
- * Preserves values as they are when {@link Snapshot.take} is called, even if the program changes them
- * later. Pass the snapshot to the encoders, so that functions also use their captured values from that
+ * Preserves values as they are when {@link SavedValues.take} is called, even if the program changes them
+ * later. Pass this object to the encoders, so that functions also use their captured values from that
  * time.
  *
  * @example
  * ```ts
- * const snapshot = new Snapshot();
+ * const saved = new SavedValues();
  * const settings = { band: 1 };
- * const taken = snapshot.take(settings);
+ * const taken = saved.take(settings);
  * settings.band = 2;
- * await encodeValue(taken, { snapshot }); // { band: 1 }
+ * await encodeValue(taken, { saved }); // { band: 1 }
  * ```
  */
-export class Snapshot {
-  /** The steps from `findSetUp`, which are packed with every function that is packed from this snapshot. */
+export class SavedValues {
+  /** The steps from `findSetUp`, which are packed with every function that is packed with these values. */
   setUp: readonly object[] | undefined;
   readonly #isKeptByReference: (value: object) => boolean;
   #descriptions = new WeakMap<object, MaybePromise<Description | undefined>>();
@@ -87,7 +87,7 @@ export class Snapshot {
     this.#functionCount = 0;
     try {
       const copy = this.#copy(value);
-      while (this.#functionCount <= serializeLimits.snapshotFunctions) {
+      while (this.#functionCount <= serializeLimits.savedFunctions) {
         const fill = this.#pendingFills.pop();
         const target = fill === undefined ? this.#functions.pop() : undefined;
         if (fill !== undefined) fill();
@@ -115,7 +115,7 @@ export class Snapshot {
     return this.#customForms.get(value);
   }
 
-  /** Whether a buffer is a private copy made by this snapshot, and so will not change. */
+  /** Whether a buffer is a private copy made by `take`, and so will not change. */
   owns(memory: ArrayBufferLike): boolean {
     return this.#ownMemory.has(memory);
   }

@@ -8,13 +8,17 @@ import { inspectFile } from "@acme/hdf5";
 import { namesIn, tryLstat } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { encodeValue } from "@acme/serialize";
-import { writeFrames } from "../files/frame-files.js";
-import { recordLimits } from "../limits.js";
-import { isOtherUsers, privateFile } from "../records/private-files.js";
-import { firstPrivateAt } from "../records/private-values.js";
-import { earlierAttributes, hidePrivateValues, showsPrivateValues } from "../records/provenance.js";
-import type { Ownership } from "../records/run-owner.js";
-import type { RunPaths } from "../records/run-paths.js";
+import { writeFrames } from "../../files/frame-files.js";
+import { recordLimits } from "../../limits.js";
+import { isOtherUsers, privateFile } from "../../records/private-files.js";
+import { firstPrivateAt } from "../../records/private-values.js";
+import {
+  earlierAttributes,
+  hidePrivateValues,
+  showsPrivateValues,
+} from "../../records/provenance.js";
+import type { Ownership } from "../../records/run-owner.js";
+import type { RunPaths } from "../../records/run-paths.js";
 
 /** @throws RunFolderLostError; errors of the file system */
 export async function closeRecords(owner: Ownership, paths: RunPaths): Promise<void> {
