@@ -422,9 +422,15 @@ importers:
       '@acme/protocol':
         specifier: workspace:^
         version: link:../protocol
+      '@acme/python':
+        specifier: workspace:^
+        version: link:../python
       '@acme/runtime':
         specifier: workspace:^
         version: link:../runtime
+      '@acme/serialize':
+        specifier: workspace:^
+        version: link:../serialize
       get-tsconfig:
         specifier: 'catalog:'
         version: 4.14.6

@@ -36,7 +36,7 @@ const besideRuntime: Readonly<Record<string, readonly string[]>> = {
   // Knows no clients: they hand it functions for teams.
   mpi: ["protocol", "config", "comm", "serialize", "credentials", "scheduler", "worker", "cluster"],
   // Gets plain data, and knows neither maps nor run folders. Of the credentials it uses only the user's key.
-  changes: ["protocol", "credentials"],
+  changes: ["protocol", "serialize", "credentials", "python"],
   // Run folders. Knows no cluster, and no function but as stored bytes.
   runs: [...foundations, "serialize", "credentials", "python", "changes"],
   // Runs inside tasks, so it loads no client.
@@ -147,6 +147,7 @@ export const folderOrders: Readonly<Record<string, readonly string[]>> = {
     "today",
     "records",
     "scripts",
+    "modules",
   ],
   "packages/runs/src": [
     "files",

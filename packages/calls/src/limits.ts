@@ -30,8 +30,6 @@ export const callLimits = Object.freeze({
 export const pythonProcessLimits = Object.freeze({
   /** Timeout for probing an interpreter, which may start from a slow file server or a container image. */
   checkMs: 120_000,
-  /** The outlines of the user's modules, which are about half as large as their texts. */
-  outlineBytes: 2 ** 28,
   /** How many calls have their argument names checked against the function's parameters before a map starts. */
   checkedCalls: 1_000,
   /** Time allowed for a file's imports, in addition to the call's time limit. */

@@ -32,6 +32,13 @@ export {
   writerOf,
 } from "./compare/stage-links.js";
 export { changedCode, type ModuleOutline } from "./edits/code-meaning.js";
+export { type CodeRecord, JudgedEdits, moveCode } from "./edits/code-records.js";
+export {
+  argumentPrefix,
+  type ConfigTexts,
+  type StoredArgument,
+  type StoredVariables,
+} from "./edits/config-texts.js";
 export {
   type Basis,
   type CallArguments,
@@ -103,6 +110,11 @@ export {
   wholeRun,
 } from "./model/observed-lines.js";
 export { noRun, parseRead, type RunPart, readName, withoutMark } from "./model/run-reads.js";
+export { argumentEdits, type ChangedArgument, lookupsOf } from "./modules/config-edits.js";
+export { ModuleEdits } from "./modules/module-edits.js";
+export { outlinePython, type PythonMap } from "./modules/python-outlines.js";
+export { linesAfterCalls } from "./records/ended-calls.js";
+export { listNearby } from "./records/nearby-listing.js";
 export { UserFiles } from "./records/user-files.js";
 export { findMentions } from "./scripts/mentioned-files.js";
 export { isFile, isFolder, isInstalled, runtimeMarker } from "./scripts/script-places.js";
@@ -120,9 +132,13 @@ export { findMaskingCommand } from "./scripts/shell-ending.js";
 export { findEvaluatedInput } from "./scripts/shell-evaluation.js";
 export { childrenOf, parseInPieces, parseShell } from "./scripts/shell-syntax.js";
 export { currentValue, machineId } from "./today/current-state.js";
+export { displayPath } from "./today/display-path.js";
 export { filesInFolder, folderNames, stampFrom, stampOf, statOf } from "./today/file-stamp.js";
 export { FileSurvey, type HashFiles } from "./today/file-survey.js";
+export { growthCheck, nameOrder } from "./today/list-facts.js";
 export { moduleConfigs } from "./today/module-configs.js";
+export { describePython, MovedPython } from "./today/moved-python.js";
+export { pointerVariables } from "./today/pointer-variables.js";
 export {
   findProgram,
   isPythonPackage,
@@ -130,4 +146,6 @@ export {
   softwareVersion,
   tooManyFiles,
 } from "./today/software.js";
+export { readSource, type Source } from "./today/source.js";
+export { isProgramAsPlanned, lookAtToday, type MapSettings } from "./today/today.js";
 export { containerVariables, isUsersVariable, variableState } from "./today/variables.js";

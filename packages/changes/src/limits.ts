@@ -102,3 +102,11 @@ export const scriptSearchLimits = Object.freeze({
   /** Bytes read to find a file's interpreter. */
   firstLineBytes: 256,
 });
+
+/** Limits for questions to the Python of a map. */
+export const interpreterLimits = Object.freeze({
+  /** It may start from a slow file server or a container image. */
+  answerMs: 120_000,
+  /** The outlines of the user's modules, which are about half as large as their texts. */
+  outlineBytes: 2 ** 28,
+});

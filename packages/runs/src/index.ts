@@ -1,7 +1,7 @@
 // The main entry point, through which the client reads and writes run folders. Workers import the smaller
 // `write.ts`.
 
-export { rerunLimits } from "@acme/changes";
+export { readSource, rerunLimits, type Source } from "@acme/changes";
 export {
   beginContainer,
   type ContainerFields,
@@ -73,7 +73,6 @@ export { decodeLabel } from "./inputs/labels.js";
 export { pythonText, pythonValueText } from "./inputs/python-text.js";
 export { packLimits, recordLimits, resultLimits } from "./limits.js";
 export { runSeedOf } from "./records/call-seed.js";
-export type { CodeRecord } from "./records/dependencies/code-records.js";
 export {
   FileRecord,
   noFormerScripts,
@@ -87,12 +86,7 @@ export {
   type Stop,
   writeStops,
 } from "./records/dependencies/stops.js";
-export {
-  readSource,
-  type Source,
-  storedSource,
-  storeSources,
-} from "./records/dependencies/stored-sources.js";
+export { storedSource, storeSources } from "./records/dependencies/stored-sources.js";
 export {
   findRun,
   folderOf,

@@ -4,14 +4,13 @@
 import { readFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { templateText } from "@acme/calls";
-import { rerunLimits, stampOf } from "@acme/changes";
+import { displayPath, rerunLimits, stampOf } from "@acme/changes";
 import { acmeHome } from "@acme/credentials";
 import { getPickled } from "@acme/futures";
 import { isRunFile, type RunPaths, runNamesIn } from "@acme/runs";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { commandSpec } from "../command/command.js";
 import type { MapInFolder } from "../options/compute-options.js";
-import { displayPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 
 /** The returned test takes a file, or a folder with a final slash. */

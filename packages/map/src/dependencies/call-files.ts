@@ -2,7 +2,6 @@
 // paths in its arguments or command line. `makeCallFileLister` lists them per call, and `NeededFiles` checks that the
 // `needs` exist.
 
-import { relative } from "node:path";
 import {
   type BuiltinValues,
   CommandInputError,
@@ -13,7 +12,7 @@ import {
   fillPatterns,
   readDeclared,
 } from "@acme/calls";
-import { firstOf, numberedCalls } from "@acme/changes";
+import { displayPath, firstOf, numberedCalls } from "@acme/changes";
 import { ArgumentError } from "@acme/protocol";
 import { seed31Of, seedOf } from "@acme/runtime/values";
 import { commandSpec } from "../command/command.js";
@@ -85,12 +84,6 @@ export function makeCallFileLister(
     };
     return { values, folder, log, needs: fillDeclared("needs"), makes: fillDeclared("makes") };
   };
-}
-
-/** Returns a path relative to `cwd`, or unchanged if it lies outside `cwd`. */
-export function displayPath(path: string, cwd: string): string {
-  const relativePath = relative(cwd, path) || ".";
-  return relativePath.startsWith("..") ? path : relativePath;
 }
 
 /** Lists the files of each pattern once, and collects those that are missing. */

@@ -4,9 +4,20 @@
 
 import { hash } from "node:crypto";
 import { join, resolve } from "node:path";
-import { rerunLimits, stampOf, type ValueDependency, variablesName } from "@acme/changes";
+import {
+  argumentPrefix,
+  type ConfigTexts,
+  displayPath,
+  outlinePython,
+  rerunLimits,
+  type StoredArgument,
+  type StoredVariables,
+  stampOf,
+  type ValueDependency,
+  variablesName,
+} from "@acme/changes";
 import { getPickled } from "@acme/futures";
-import type { ConfigTree, PickledConfigs, ProgramConfigs } from "@acme/protocol";
+import type { ConfigTree, PickledConfigs } from "@acme/protocol";
 import {
   type FileRecord,
   type Move,
@@ -20,10 +31,9 @@ import {
 import { getOrInsert } from "@acme/runtime/values";
 import { sharedReferences } from "../inputs/labelled-inputs.js";
 import type { MapInFolder } from "../options/compute-options.js";
-import { displayPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 import { runsStoredModules } from "./python-files.js";
-import { outlinePython } from "./python-outlines.js";
+import { pythonMapOf } from "./python-map.js";
 
 /** Among the sources of a run, a parsed file has its path with this ending, since it is not a module. */
 const parsedMark = "/(parsed)";
@@ -37,19 +47,8 @@ export function parsedFiles({ watched }: FileRecord, move: Move | undefined): st
 }
 
 const filePrefix = "file ";
-export const argumentPrefix = "argument ";
 
-export interface StoredVariables extends ProgramConfigs {
-  /** A hash of all else that identifies the function. */
-  readonly rest: string;
-}
-
-export interface StoredArgument {
-  readonly reference: string;
-  readonly tree: ConfigTree;
-}
-
-export class MapConfigs {
+export class MapConfigs implements ConfigTexts {
   /** What a plan records for its revision, and stores. */
   readonly entries: readonly ValueDependency[];
   readonly sources: readonly Source[];
@@ -90,7 +89,6 @@ export class MapConfigs {
       : undefined;
   }
 
-  /** Today's state, which is empty if there is no such config. */
   stateOf(name: string): string {
     const path = this.fileOf(name);
     return (
@@ -98,7 +96,6 @@ export class MapConfigs {
     );
   }
 
-  /** The text of any state. Undefined if it is gone, or is another user's. */
   textOf(state: string | undefined): Buffer | undefined {
     const own = [...this.#today.values()].find((one) => one?.sha256 === state);
     const source = state ? (own ?? readSource(join(this.#paths.sources, state))) : undefined;
@@ -127,7 +124,7 @@ function asOnDisk(map: MapInFolder, configs: PickledConfigs): PickledConfigs {
   });
   const { outlines = [] } =
     outlinePython(
-      map,
+      pythonMapOf(map),
       origins.map(({ text }) => text),
       undefined,
     ) ?? {};

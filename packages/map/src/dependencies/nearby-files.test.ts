@@ -2,6 +2,7 @@
 
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { listNearby } from "@acme/changes";
 import type { AnyFunction } from "@acme/futures";
 import { runPaths } from "@acme/runs";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -10,7 +11,6 @@ import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { ignoreMatcher } from "../rerun/run-files.js";
 import { acmeFileTest } from "./acme-files.js";
 import { noCodeFiles } from "./code-files.js";
-import { listNearby } from "./nearby-files.js";
 
 /** Lists a project with the runs `out`, `first` and `second`, and an `ACME_HOME`. */
 function snapshotOf(names: readonly string[], fn: AnyFunction = () => {}): string[] {
@@ -29,7 +29,7 @@ function snapshotOf(names: readonly string[], fn: AnyFunction = () => {}): strin
   const paths = runPaths(join(cwd, "out"), { name: "fit" });
   const tests = [ignoreMatcher("scratch", cwd), acmeFileTest({ fn, cwd }, paths, noCodeFiles)];
   const listing = listNearby([cwd], {
-    paths,
+    runFolder: paths.folder,
     cwd,
     isExcluded: (path) => tests.some((one) => one(path)),
   });

@@ -6,12 +6,15 @@ import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { type CommandSpec, templateText } from "@acme/calls";
+import type { MapSettings } from "@acme/changes";
 import {
   currentValue,
+  describePython,
+  displayPath,
   isProgram,
   moduleConfigs,
   ownImage,
-  type Pointers,
+  pointerVariables,
   readScript,
   rerunLimits,
   type ScriptText,
@@ -25,20 +28,6 @@ import { getPickled, getPythonInfo } from "@acme/futures";
 import { orElse } from "@acme/runtime/values";
 import { commandSpec } from "../command/command.js";
 import type { MapInFolder } from "../options/compute-options.js";
-import { displayPath } from "./call-files.js";
-import { describePython } from "./moved-python.js";
-import { pointerVariables } from "./pointer-variables.js";
-
-export interface MapSettings {
-  readonly entries: readonly ValueDependency[];
-  /** The PATH that calls get. Undefined if they set their own, so that it says nothing about their programs. */
-  readonly searchPath: string | undefined;
-  /** The states of a Python program's settings that count only for the calls which report them. */
-  readonly ofSomeCalls?: Readonly<Record<string, string>> | undefined;
-  readonly pointers: Pointers;
-  /** Set if the program that would submit the map is not known, so that only files count. */
-  readonly isUnknown?: true;
-}
 
 const setsSearchPath =
   /\b(?:module|ml|conda|(?:micro)?mamba|spack|pixi|activate|use)\b|\bPATH=|(?:source|\.)\s+\S*(?:rc|profile)\b/;

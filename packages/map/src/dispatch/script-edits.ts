@@ -2,9 +2,9 @@
 // The calls check the scripts independently and wait on their workers.
 import { resolve } from "node:path";
 import { readDeclared, ScriptWatch, type SubmittedScripts, scriptLimits } from "@acme/calls";
+import { displayPath } from "@acme/changes";
 import { ArgumentError } from "@acme/protocol";
 import { commandSpec } from "../command/command.js";
-import { displayPath } from "../dependencies/call-files.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import type { SessionFiles } from "../session/session-files.js";
 

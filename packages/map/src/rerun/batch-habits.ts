@@ -2,12 +2,11 @@
 // lines. These give wrong results in a map, where one job runs many calls. The entry point is `findBatchHabits`.
 
 import type { Template } from "@acme/calls";
-import { readScriptText } from "@acme/changes";
+import { displayPath, readScriptText } from "@acme/changes";
 import { getPickled, getPythonInfo } from "@acme/futures";
 import { type Frontend, spellingFor } from "@acme/runtime/text";
 import { isPlainObject } from "@acme/runtime/values";
 import { commandSpec } from "../command/command.js";
-import { displayPath } from "../dependencies/call-files.js";
 import { type CodeFiles, codeFiles } from "../dependencies/code-files.js";
 import { expectedGap } from "../dependencies/observation.js";
 import { callArguments } from "../inputs/inputs.js";

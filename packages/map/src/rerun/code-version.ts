@@ -2,10 +2,16 @@
 // latest version, an earlier one or a new one. `codeRecordOf` records the hash of each module, with which
 // `module-edits.ts` later judges edits.
 import { createHash } from "node:crypto";
-import { type DesiredState, type FileSurvey, firstOf, hasSameContent } from "@acme/changes";
+import type { CodeRecord } from "@acme/changes";
+import {
+  type DesiredState,
+  displayPath,
+  type FileSurvey,
+  firstOf,
+  hasSameContent,
+} from "@acme/changes";
 import { getPythonInfo } from "@acme/futures";
 import {
-  type CodeRecord,
   type CodeVersion,
   type FileRecord,
   isSameProject,
@@ -15,7 +21,6 @@ import {
 } from "@acme/runs";
 import { withoutModules } from "@acme/serialize";
 import { commandSpec } from "../command/command.js";
-import { displayPath } from "../dependencies/call-files.js";
 import type { CodeFiles } from "../dependencies/code-files.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { type PickledPair, switchedModules } from "../stored/pickled-changes.js";

@@ -5,6 +5,7 @@
 import {
   computedUnder,
   type DesiredState,
+  displayPath,
   firstOf,
   type HashFiles,
   type Plan,
@@ -24,7 +25,6 @@ import {
   type StoredResult,
 } from "@acme/runs";
 import { getOrInsert } from "@acme/runtime/values";
-import { displayPath } from "../dependencies/call-files.js";
 import {
   type CodeFiles,
   codeFiles,

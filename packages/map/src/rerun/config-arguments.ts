@@ -3,10 +3,17 @@
 // which keys the arguments of a call stand for.
 
 import {
+  argumentEdits,
+  argumentPrefix,
   type CallArguments,
   type CallList,
+  type ChangedArgument,
   computedUnder,
   concerns,
+  lookupsOf,
+  outlinePython,
+  type StoredArgument,
+  type StoredVariables,
   taskIdAt,
   variablesName,
 } from "@acme/changes";
@@ -21,20 +28,14 @@ import {
 } from "@acme/runs";
 import { getOrInsert, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import type { CodeFiles } from "../dependencies/code-files.js";
-import {
-  argumentPrefix,
-  type MapConfigs,
-  type StoredArgument,
-  type StoredVariables,
-} from "../dependencies/configs.js";
-import { outlinePython } from "../dependencies/python-outlines.js";
+import type { MapConfigs } from "../dependencies/configs.js";
+import { pythonMapOf } from "../dependencies/python-map.js";
 import { callArguments } from "../inputs/inputs.js";
 import { labelsAt, referencesAt } from "../inputs/labelled-inputs.js";
 import { range } from "../inputs/ranges.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import type { PickledPair } from "../stored/pickled-changes.js";
 import { restoreInputs } from "../stored/restore-run.js";
-import { argumentEdits, type ChangedArgument, lookupsOf } from "./config-edits.js";
 
 const unknownArguments: CallArguments = { keysOf: () => undefined, referenceOf: () => undefined };
 
@@ -122,14 +123,15 @@ export function earlierArguments(sources: ArgumentSources): EarlierArguments | u
   );
   if (changed.length === 0) return undefined;
   const texts = code.modules.flatMap((path) => readSource(path) ?? []);
+  const python = pythonMapOf(map);
   const found = outlinePython(
-    map,
+    python,
     texts.map(({ path, bytes }) => [path, Buffer.from(bytes)]),
     [],
   );
   const modules = new Map(texts.map(({ path }, at) => [path, found?.outlines[at] ?? null]));
   const program = configs.read<StoredVariables>(configs.stateOf(variablesName));
-  const lookups = lookupsOf(map, { modules, program }, { uses: [] });
+  const lookups = python && lookupsOf(python, { modules, program }, { uses: [] });
   const edits = argumentEdits(changed, lookups).filter(({ ifDrawn }) => !ifDrawn);
   return {
     names: changed.map(([name]) => name),

@@ -3,6 +3,7 @@
 import {
   type CallsByReason,
   countCalls,
+  displayPath,
   firstOf,
   planText,
   type SharedList,
@@ -11,7 +12,6 @@ import {
 import type { RunFile } from "@acme/runs";
 import { pluralize } from "@acme/runtime/text";
 import { commandSpec } from "../command/command.js";
-import { displayPath } from "../dependencies/call-files.js";
 import { expectedGap } from "../dependencies/observation.js";
 import type { MapInFolder } from "../options/compute-options.js";
 import { checkAmbiguities } from "./ambiguities.js";

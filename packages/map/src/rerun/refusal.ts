@@ -8,6 +8,7 @@ import {
   type CallNamer,
   callsFor,
   countCalls,
+  displayPath,
   firstOf,
   type Plan,
   planText,
@@ -17,7 +18,6 @@ import {
 import { ArgumentError } from "@acme/protocol";
 import { type Answer, holdsSeveral, type StoredResult, type StoredRun } from "@acme/runs";
 import { isInShell, pluralize, secondsText, shellQuote, spellingFor } from "@acme/runtime/text";
-import { displayPath } from "../dependencies/call-files.js";
 import {
   CodeChangedError,
   DoubtfulResultsError,

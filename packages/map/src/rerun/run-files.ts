@@ -5,15 +5,24 @@
 import { isAbsolute, join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { linesOfKilledCalls } from "@acme/calls";
+import type { MapSettings } from "@acme/changes";
 import {
   type DesiredState,
+  displayPath,
   type Evidence,
   FileSurvey,
+  growthCheck,
   type HashFiles,
   isAbsent,
   isFileDependency,
+  isProgramAsPlanned,
   type Listing,
+  linesAfterCalls,
+  listNearby,
+  lookAtToday,
   type MatchedCalls,
+  ModuleEdits,
+  MovedPython,
   type Observations,
   type ObservedLine,
   type ResultInfo,
@@ -33,22 +42,19 @@ import {
 import picomatch from "picomatch";
 import { commandSpec } from "../command/command.js";
 import { acmeFileTest } from "../dependencies/acme-files.js";
-import { displayPath, type NeededFiles } from "../dependencies/call-files.js";
+import type { NeededFiles } from "../dependencies/call-files.js";
 import { type CodeFiles, hashedFiles } from "../dependencies/code-files.js";
 import type { MapConfigs } from "../dependencies/configs.js";
-import { MovedPython } from "../dependencies/moved-python.js";
 import { NamedFiles } from "../dependencies/named-files.js";
-import { listNearby, nearbyRoots } from "../dependencies/nearby-files.js";
+import { nearbyRoots } from "../dependencies/nearby-files.js";
 import { runsStoredModules } from "../dependencies/python-files.js";
-import { type MapSettings, mapSettings } from "../dependencies/settings.js";
+import { pythonMapOf } from "../dependencies/python-map.js";
+import { mapSettings } from "../dependencies/settings.js";
 import type { MapInFolder } from "../options/compute-options.js";
-import { programState } from "../options/program-state.js";
+import { contextStates, programState } from "../options/program-state.js";
+import { arrayFacts } from "./array-facts.js";
 import { argumentsByCall } from "./config-arguments.js";
-import { linesAfterCalls } from "./ended-calls.js";
-import { arrayFacts, growthCheck } from "./list-facts.js";
 import { adoptedLines, migratedEvidence } from "./migrations/evidence.js";
-import { ModuleEdits } from "./module-edits.js";
-import { isProgramAsPlanned, lookAtToday } from "./today.js";
 import { assertQuickToHash } from "./view-limits.js";
 
 interface FilesRequest {
@@ -106,7 +112,8 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   });
   const revision = storedRun.run.revision ?? 0;
   const ended = {
-    record,
+    revisions: record.revisions,
+    startedMs: record.watched?.startedMs ?? 0,
     observations,
     revision,
     cwd,
@@ -181,14 +188,31 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
   const isAcmes = acmeFileTest(map, paths, code);
   const storedModules = runsStoredModules(map) ? new Map(record.watched?.sources) : undefined;
   const { program = programState() } = map;
-  const { scripts } = code;
-  const movedPython = new MovedPython({ ...settings, map, record, observations, scripts });
-  const sources = { survey, record, settings, configs, program, storedModules, runParts };
-  const today = lookAtToday({ ...sources, movedPython });
+  const { table, revisions, codes, judgedEdits } = record;
+  const python = pythonMapOf(map);
+  const movedPython = new MovedPython({
+    ...{ cwd, revisions, observations, searchPath: settings.searchPath, scripts: code.scripts },
+    executable: python?.executable,
+    folders: python?.pickled?.path ?? [],
+    hasOtherPython: map.hasOtherPython === true,
+    isView: map.comparison === "view",
+  });
+  const today = lookAtToday({
+    ...{ survey, table, settings, configs, storedModules, runParts, movedPython },
+    variables: program.variables,
+    context: contextStates(program),
+  });
+  const revisionOf = (revision: number) => revisions.get(revision);
+  const edits = new ModuleEdits({
+    ...{ python, codes, judgedEdits, configs, observations, today, isIgnored, revisionOf, cwd },
+    textFolder: paths.sources,
+    mainSource: code.mainSource,
+    packed: code.packed,
+  });
   let nearby: { readonly listing: Listing | undefined } | undefined;
   return {
     ...{
-      table: record.table,
+      table,
       observations,
       activeUntilMs,
       cwd,
@@ -200,29 +224,24 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
       return record.acceptances;
     },
     codeAt: (revision) => run.code.findLast((one) => (one.revision ?? 0) <= revision)?.sha256,
-    revisionOf: (revision) => record.revisions.get(revision),
-    coverageOf: ({ revision }) => (record.revisions.get(revision)?.gap ? "none" : "all"),
+    revisionOf,
+    coverageOf: ({ revision }) => (revisionOf(revision)?.gap ? "none" : "all"),
     today,
     batchScript: commandSpec(map.fn)?.script?.path,
     array: arrayFacts(request),
     linesBeforeGrowth: growthCheck(today),
-    editsSince: new ModuleEdits({
-      map,
-      paths,
-      record,
-      code,
-      configs,
-      observations,
-      today,
-      isIgnored,
-    }).since,
+    editsSince: edits.since,
     argumentsOf: argumentsByCall(request.withArguments ?? map, request.calls),
     isProgramAsPlanned: (name, revision) =>
-      isProgramAsPlanned(name, settings, record.revisions.get(revision)),
+      isProgramAsPlanned(name, settings, revisionOf(revision)),
     isOnlyMoved: movedPython.isOnlyMoved,
     settings: [...settings.entries, ...configs.entries],
     listing() {
-      const rules = { paths, cwd, isExcluded: (path: string) => isIgnored(path) || isAcmes(path) };
+      const rules = {
+        runFolder: paths.folder,
+        cwd,
+        isExcluded: (path: string) => isIgnored(path) || isAcmes(path),
+      };
       nearby ??= { listing: listNearby(nearbyRoots(map, code.folders), rules) };
       return nearby.listing;
     },

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import type { CommandSpec } from "@acme/calls";
-import { stampOf } from "@acme/changes";
+import { displayPath, stampOf } from "@acme/changes";
 import type { AnyFunction } from "@acme/futures";
 import { getPythonInfo, modulesByTarget, sourceFile } from "@acme/futures";
 import {
@@ -21,7 +21,6 @@ import {
 import { orElse } from "@acme/runtime/values";
 import { encodeValue, mapTexts, relocate, withoutModules } from "@acme/serialize";
 import { createCommandFunction } from "../command/command.js";
-import { displayPath } from "../dependencies/call-files.js";
 import { parsedFiles } from "../dependencies/configs.js";
 import { makeInputs } from "../inputs/inputs.js";
 import { earlierOptions } from "../options/earlier-options.js";

@@ -5,14 +5,17 @@
 
 import { join } from "node:path";
 import { hashFile, readDeclared, VariableLostError, type WatchRules } from "@acme/calls";
+import type { MapSettings } from "@acme/changes";
 import {
   containerVariables,
+  displayPath,
   type FileStamp,
   firstOf,
   type HashFiles,
   hasHash,
   hasSameContent,
   isFileDependency,
+  listNearby,
   type MatchedCalls,
   machineId,
   type Observations,
@@ -38,10 +41,9 @@ import {
 import { recordLimits } from "@acme/runs/limits";
 import { commandSpec } from "../command/command.js";
 import { acmeFileTest } from "../dependencies/acme-files.js";
-import { displayPath } from "../dependencies/call-files.js";
 import { commandCodeFiles, withFormerScripts } from "../dependencies/code-files.js";
 import { isParsedFile, MapConfigs } from "../dependencies/configs.js";
-import { listNearby, nearbyRoots } from "../dependencies/nearby-files.js";
+import { nearbyRoots } from "../dependencies/nearby-files.js";
 import {
   entriesPerCall,
   expectedGap,
@@ -49,7 +51,6 @@ import {
   runsOnDask,
 } from "../dependencies/observation.js";
 import { runsStoredModules } from "../dependencies/python-files.js";
-import type { MapSettings } from "../dependencies/settings.js";
 import { contextStates, type ProgramState, programState } from "../options/program-state.js";
 import { changedResults, makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { withStoredInputs } from "../rerun/config-arguments.js";
@@ -300,7 +301,7 @@ export class SessionFiles {
     const isIgnored = ignoreMatcher(run.ignore, cwd);
     const isAcmes = acmeFileTest(this.#map, paths, this.#codeFiles);
     const rules = {
-      paths,
+      runFolder: paths.folder,
       cwd,
       isExcluded: (path: string) => isIgnored(path) || isAcmes(path),
       timeLimitMs,

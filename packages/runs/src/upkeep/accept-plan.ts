@@ -3,6 +3,7 @@
 // new one.
 
 import { isDeepStrictEqual } from "node:util";
+import type { Source } from "@acme/changes";
 import { syncFolder } from "@acme/hdf5";
 import { existsNow } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
@@ -10,7 +11,7 @@ import { OutputExistsError } from "../errors.js";
 import { writeFrames } from "../files/frame-files.js";
 import type { FileRecord } from "../records/dependencies/file-record.js";
 import { stopsPath } from "../records/dependencies/stops.js";
-import { pruneSources, type Source, storeSources } from "../records/dependencies/stored-sources.js";
+import { pruneSources, storeSources } from "../records/dependencies/stored-sources.js";
 import { privateFile } from "../records/private-files.js";
 import { writeRunFile } from "../records/run-description.js";
 import type { StoredRun } from "../records/run-file.js";

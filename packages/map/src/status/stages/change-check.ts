@@ -5,6 +5,7 @@ import {
   type CallChange,
   computedUnder,
   type Dependency,
+  displayPath,
   firstOf,
   inputsIn,
   listsIn,
@@ -18,7 +19,6 @@ import {
 import { activeReadListener, type CallState, RunState, type StoredRun } from "@acme/runs";
 import { pluralize } from "@acme/runtime/text";
 import { addTo, getOrInsert } from "@acme/runtime/values";
-import { displayPath } from "../../dependencies/call-files.js";
 import { makeCallsFormatter } from "../../report/call-names.js";
 import type { RunFiles } from "../../rerun/run-files.js";
 import { compareStored } from "../../rerun/stored-comparison.js";

@@ -6,10 +6,13 @@
 import type { StaleOutput } from "@acme/changes";
 import {
   type Acceptance,
+  type CodeRecord,
   type FileEntries,
   type FileStamp,
   FileTable,
   type FileVersion,
+  JudgedEdits,
+  moveCode,
   moveDependency,
   type RevisionRecord,
   type Snapshot,
@@ -23,7 +26,6 @@ import { readEarlierAcceptances, readFileEntries } from "../migrations/schemas.j
 import { type Move, moveBetween } from "../project-move.js";
 import type { AcceptedChange } from "../provenance.js";
 import type { StoredRun } from "../run-file.js";
-import { type CodeRecord, JudgedEdits, moveCode } from "./code-records.js";
 import { type Answers, readAnswers } from "./stops.js";
 
 /** The file information that workers need. It is stored so that a later coordinator can pass it on too. */

@@ -3,7 +3,7 @@
 // run's own records stay as they are until then, so an answer can be changed, and works in a run of any release.
 
 import { join } from "node:path";
-import { type Acceptance, moveDependency } from "@acme/changes";
+import { type Acceptance, type CodeRecord, moveCode, moveDependency } from "@acme/changes";
 import { readTextNow } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { publishRecord } from "../../files/frame-files.js";
@@ -11,7 +11,6 @@ import { moveBetween } from "../project-move.js";
 import type { AcceptedChange } from "../provenance.js";
 import type { StoredRun } from "../run-file.js";
 import type { RunPaths } from "../run-paths.js";
-import { type CodeRecord, moveCode } from "./code-records.js";
 
 export type Answer = "accept" | "redo";
 

@@ -2,32 +2,14 @@
 // accepted. Calls run these copies, even if the original files change later. Only the user who stored a copy can
 // read it: the original may be private, or become so, and the run folder may be moved to a public place.
 
-import { hash } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { readSource, type Source } from "@acme/changes";
 import { publishBytes } from "@acme/hdf5";
 import { makeSubfolder, namesIn } from "@acme/runtime/files";
 import { NoRunError } from "../../errors.js";
 import { isOtherUsers, privateFile } from "../private-files.js";
 import type { Ownership } from "../run-owner.js";
 import { forEachFile, type RunPaths } from "../run-paths.js";
-
-/** The content of a module, read once, so that its hash and what is stored cannot differ. */
-export interface Source {
-  readonly path: string;
-  readonly sha256: string;
-  readonly bytes: Uint8Array;
-}
-
-/** Undefined if the file cannot be read. */
-export function readSource(path: string): Source | undefined {
-  try {
-    const bytes = readFileSync(path);
-    return { path, sha256: hash("sha256", bytes), bytes };
-  } catch {
-    return undefined;
-  }
-}
 
 /** Stores the modules that this user has not stored yet. Another user's copy is unreadable, or may be forged. */
 export async function storeSources(paths: RunPaths, sources: readonly Source[]): Promise<void> {

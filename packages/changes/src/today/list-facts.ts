@@ -1,22 +1,12 @@
 // A call often picks its row of a table, and an array script its file of a glob. If items were only added at the end,
-// the earlier results can probably be kept. `growthCheck` and `arrayFacts` gather what a plan needs to check this.
+// the earlier results can probably be kept. `growthCheck` and `nameOrder` gather what a plan needs to check this.
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import {
-  type ArrayFacts,
-  type CallList,
-  computedUnder,
-  type Evidence,
-  type FileStamp,
-  type ResultInfo,
-  rerunLimits,
-  type Today,
-  taskIdAt,
-  withoutComments,
-} from "@acme/changes";
 import { getOrInsert, orElse } from "@acme/runtime/values";
-import { commandSpec } from "../command/command.js";
-import type { MapDefinition } from "../options/compute-options.js";
+import type { ArrayFacts, Evidence } from "../compare/plan-types.js";
+import { rerunLimits } from "../limits.js";
+import type { Today } from "../model/dependency.js";
+import type { FileStamp } from "../model/file-versions.js";
 
 const newline = 0x0a;
 const carriageReturn = 0x0d;
@@ -65,28 +55,5 @@ export function nameOrder(script: string, env = process.env): ArrayFacts["comesA
     if (isPlain && !numeric) return name > other;
     collator ??= new Intl.Collator("en", { numeric });
     return collator.compare(name, other) > 0 && (numeric || name > other);
-  };
-}
-
-interface ArrayRun {
-  readonly map: Pick<MapDefinition, "fn" | "inputs">;
-  readonly calls: CallList;
-  readonly results: ReadonlyMap<number, ResultInfo>;
-}
-
-/** Returns undefined unless the map runs an array script. */
-export function arrayFacts({ map, calls, results }: ArrayRun): ArrayFacts | undefined {
-  const script = commandSpec(map.fn)?.script;
-  if (script?.variables.always.SLURM_ARRAY_JOB_ID === undefined) return undefined;
-  const all = Array.from({ length: map.inputs.count }, (_, at) => results.get(taskIdAt(calls, at)));
-  const counts = new Map<number, number>();
-  return {
-    indicesUntil: (revision) =>
-      getOrInsert(
-        counts,
-        revision,
-        () => all.filter((one) => one && computedUnder(one) <= revision).length,
-      ),
-    comesAfter: nameOrder(withoutComments(script.bytes, "shell")),
   };
 }

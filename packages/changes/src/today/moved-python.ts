@@ -1,27 +1,25 @@
 // A virtual environment may be rebuilt or copied to another folder. That is no change if it has the same Python, and
 // the same version of each package that calls have loaded. `MovedPython` asks today's interpreter where it finds those
 // packages, so that they are compared there and not where they were.
+
 import { execFileSync } from "node:child_process";
 import { existsSync, realpathSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
-import { pythonProcessLimits } from "@acme/calls";
+import { pythonArguments } from "@acme/python";
+import { getOrInsert, orElse } from "@acme/runtime/values";
+import { foldersAbove } from "../compare/stage-links.js";
+import { interpreterLimits } from "../limits.js";
+import type { Dependency, RevisionRecord, ValueDependency } from "../model/dependency.js";
+import type { Observations } from "../model/observations.js";
+import { displayPath } from "./display-path.js";
 import {
-  type Dependency,
   findProgram,
-  foldersAbove,
   isPythonPackage,
-  type Observations,
   pythonFilesHash,
   softwareVersion,
   tooManyFiles,
-  type ValueDependency,
-} from "@acme/changes";
-import { getPickled } from "@acme/futures";
-import { pythonArguments } from "@acme/python";
-import { type FileRecord, readSource } from "@acme/runs";
-import { getOrInsert, orElse } from "@acme/runtime/values";
-import type { MapInFolder } from "../options/compute-options.js";
-import { displayPath } from "./call-files.js";
+} from "./software.js";
+import { readSource } from "./source.js";
 
 const systemFolder = "/usr/bin/";
 
@@ -47,8 +45,15 @@ const isPythonProgram = (entry: Dependency): entry is ValueDependency =>
   entry[0] === "program" && /^python[\d.]*$/.test(entry[1]);
 
 interface MoveSources {
-  readonly map: MapInFolder;
-  readonly record: FileRecord;
+  readonly cwd: string;
+  /** Today's interpreter of a Python function, and the folders that its program has on the search path. */
+  readonly executable: string | undefined;
+  readonly folders: readonly string[];
+  /** Set if the calls get another Python than the submitting program has. */
+  readonly hasOtherPython: boolean;
+  /** Set if the submitting program is not known. */
+  readonly isView: boolean;
+  readonly revisions: ReadonlyMap<number, RevisionRecord>;
   readonly observations: Observations;
   readonly searchPath: string | undefined;
   /** The modules that today's interpreter has already been asked about. */
@@ -88,13 +93,12 @@ export class MovedPython {
 
   /** Whether a folder held a Python of the run. Its start tests those folders, which may go with the environment. */
   isAbovePython(folder: string): boolean {
-    const { record, map } = this.#sources;
+    const { revisions, cwd } = this.#sources;
     this.#foldersAbove ??= foldersAbove(
-      [...record.revisions.keys()]
+      [...revisions.keys()]
         .flatMap((revision) => this.#entriesOf(revision))
         .flatMap((entry) => {
-          if (entry[0] === "interpreter")
-            return resolve(map.cwd, parsePython(entry[2]).folder ?? "");
+          if (entry[0] === "interpreter") return resolve(cwd, parsePython(entry[2]).folder ?? "");
           return isPythonProgram(entry) ? dirname(`${entry[2]}`) : [];
         }),
     );
@@ -103,7 +107,7 @@ export class MovedPython {
 
   /** Today's state of software that a moved Python has loaded. Undefined for any other. */
   softwareState(path: string): string | undefined {
-    for (const revision of this.#sources.record.revisions.keys()) {
+    for (const revision of this.#sources.revisions.keys()) {
       const moves = this.#movesOf(revision);
       const entry = moves.length > 0 && this.#entriesOf(revision).find((one) => one[1] === path);
       const move = moves.find((one) => isInside(path, one)) ?? moves[0];
@@ -116,11 +120,7 @@ export class MovedPython {
     if (dirname(path) === move.oldFolder)
       return softwareVersion(join(dirname(move.executable), basename(path)));
     // What is outside the environment may have come through the PYTHONPATH of the submitting program.
-    if (
-      !isPythonPackage(path) ||
-      (this.#sources.map.comparison === "view" && !isInside(path, move))
-    )
-      return undefined;
+    if (!isPythonPackage(path) || (this.#sources.isView && !isInside(path, move))) return undefined;
     const inPlace = softwareVersion(path);
     if (!isInside(path, move) && inPlace !== "" && inPlace !== recorded) return inPlace;
     const found = move.places?.[basename(path)];
@@ -134,8 +134,8 @@ export class MovedPython {
   }
 
   #entriesOf(revision: number): Dependency[] {
-    const { record, observations } = this.#sources;
-    const { settings = [] } = record.revisions.get(revision) ?? {};
+    const { revisions, observations } = this.#sources;
+    const { settings = [] } = revisions.get(revision) ?? {};
     return [...settings, ...(observations.common.get(revision) ?? [])];
   }
 
@@ -153,10 +153,8 @@ export class MovedPython {
   }
 
   #interpreterMove(before: string) {
-    const { options, cwd, hasOtherPython } = this.#sources.map;
-    const { python: executable } = options;
-    if (typeof executable !== "string" || describePython(executable, cwd) === before)
-      return undefined;
+    const { executable, cwd, hasOtherPython } = this.#sources;
+    if (executable === undefined || describePython(executable, cwd) === before) return undefined;
     const { name, build, folder } = parsePython(before);
     if (folder === undefined || hasOtherPython) return undefined;
     const isSame = (build ?? buildOf(systemFolder + name)) === buildOf(executable);
@@ -176,21 +174,21 @@ export class MovedPython {
 
   /** The user's modules from outside the project, to which an editable install may have led. */
   #linkedModules(revision: number): string[] {
-    const { observations, scripts, map } = this.#sources;
+    const { observations, scripts, cwd } = this.#sources;
     return observations
       .modulesOf(revision)
       .map(([path]) => path)
-      .filter((path) => !scripts.includes(path) && !path.startsWith(`${map.cwd}/`));
+      .filter((path) => !scripts.includes(path) && !path.startsWith(`${cwd}/`));
   }
 
   #ask(executable: string, revision: number): Move["places"] {
-    const { fn, cwd } = this.#sources.map;
+    const { folders, cwd } = this.#sources;
     const packages = this.#entriesOf(revision).flatMap(([kind, path]) =>
       kind === "software" && isPythonPackage(path) ? path : [],
     );
     const names = [...packages, ...this.#linkedModules(revision).map(topOf)].map(importName).sort();
-    const input = JSON.stringify({ names, path: getPickled(fn)?.path ?? [] });
-    const options = { input, cwd, stdio: "pipe", timeout: pythonProcessLimits.checkMs } as const;
+    const input = JSON.stringify({ names, path: folders });
+    const options = { input, cwd, stdio: "pipe", timeout: interpreterLimits.answerMs } as const;
     const ask = () => {
       const output = String(execFileSync(executable, pythonArguments("places"), options));
       // A wrapper script may print lines of its own.

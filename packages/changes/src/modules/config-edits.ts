@@ -1,23 +1,13 @@
 // `configEdits` lists the entries of a Python map's configs that have changed, and that its calls may look up. It goes
 // by the code that the calls ran, so the answer also holds if the user accepts other code.
 import { resolve } from "node:path";
-import {
-  changedEntries,
-  configOwners,
-  type EntryEdit,
-  type FlowFacts,
-  findLookups,
-  type Lookup,
-  wholeUse,
-  withSameChanges,
-} from "@acme/changes";
-import { getPickled, getPythonInfo, sourceFile } from "@acme/futures";
 import type { CodeUse, ConfigTree, Flow, ModuleConfig } from "@acme/protocol";
-import { displayPath } from "../dependencies/call-files.js";
-import type { StoredArgument, StoredVariables } from "../dependencies/configs.js";
-import type { PythonOutline } from "../dependencies/python-outlines.js";
-import { referencesAt } from "../inputs/labelled-inputs.js";
-import type { MapInFolder } from "../options/compute-options.js";
+import type { StoredArgument, StoredVariables } from "../edits/config-texts.js";
+import type { EntryEdit } from "../edits/edits.js";
+import { changedEntries, wholeUse, withSameChanges } from "../edits/entry-changes.js";
+import { configOwners, type FlowFacts, findLookups, type Lookup } from "../edits/lookups.js";
+import { displayPath } from "../today/display-path.js";
+import type { PythonMap, PythonOutline } from "./python-outlines.js";
 
 /** One version of all configs. */
 export interface ConfigSide {
@@ -45,7 +35,7 @@ export type ChangedArgument = readonly [
 type Lookups = readonly Lookup[] | undefined;
 
 /** Follows the configs through the code of one side. Undefined if calls may use all of them. */
-export function lookupsOf(map: MapInFolder, side: ConfigSide, more: MoreFacts): Lookups {
+export function lookupsOf(map: PythonMap, side: ConfigSide, more: MoreFacts): Lookups {
   const start = startOf(map, side);
   const outlines = [...side.modules].flatMap(([path, one]) => (one ? { path, one } : []));
   if (start === undefined || outlines.length < side.modules.size) return undefined;
@@ -70,28 +60,20 @@ interface MoreFacts {
 }
 
 function startOf(
-  { fn, inputs }: MapInFolder,
+  { pickled, defined }: PythonMap,
   { program }: ConfigSide,
 ): Omit<FlowFacts, "modules" | "uses"> | undefined {
-  const pickled = getPickled(fn);
   if (pickled !== undefined) {
-    if (program === undefined || inputs.isLazy) return undefined;
-    const { positional } = pickled;
-    const named = Object.keys(referencesAt(inputs, 0)).filter((one) => !positional.includes(one));
-    return { root: program.root, held: program.held, call: { positional, named } };
+    const call = program && pickled.parameters();
+    return call && { root: program.root, held: program.held, call };
   }
-  const target = getPythonInfo(fn)?.target;
-  if (target === undefined) return undefined;
-  const [module, name] =
-    target.type === "module"
-      ? [`/${target.module.replaceAll(".", "/")}`, target.name]
-      : [sourceFile(target)?.replace(/(?:\/__init__)?\.py$/, ""), target.source.name];
-  if (module === undefined) return undefined;
+  if (defined === undefined) return undefined;
+  const { module, name } = defined;
   const attribute = (owner: Flow, one: string): Flow => ["attribute", owner, one];
   return { root: name.split(".").reduce(attribute, ["module", module]), held: [] };
 }
 
-export function configEdits(map: MapInFolder, versions: ConfigVersions, lookups: Lookups) {
+export function configEdits(map: PythonMap, versions: ConfigVersions, lookups: Lookups) {
   return [
     ...variableEdits(versions, lookups),
     ...moduleEdits(map, versions, lookups),
@@ -141,7 +123,7 @@ export function argumentEdits(changed: readonly ChangedArgument[], lookups: Look
   });
 }
 
-function moduleEdits(map: MapInFolder, versions: ConfigVersions, lookups: Lookups): EntryEdit[] {
+function moduleEdits(map: PythonMap, versions: ConfigVersions, lookups: Lookups): EntryEdit[] {
   const { before, now, files } = versions;
   const inTexts = [...before.modules].flatMap(([path, outline]) =>
     (outline?.configs ?? []).map((config) => ({ path, ...config })),

@@ -1,12 +1,33 @@
 // `outlinePython` has the map's interpreter reduce modules to their parts, configs and flows, without running them.
+
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { pythonProcessLimits } from "@acme/calls";
-import { getPythonInfo } from "@acme/futures";
 import type { CodePart, ModuleConfig, ModuleFlows } from "@acme/protocol";
 import { pythonArguments } from "@acme/python";
 import { orElse } from "@acme/runtime/values";
-import type { MapInFolder } from "../options/compute-options.js";
+import { interpreterLimits } from "../limits.js";
+
+/** What change detection knows of a map's Python function. */
+export interface PythonMap {
+  readonly cwd: string;
+  /** Undefined if Dask's workers run the calls. */
+  readonly executable: string | undefined;
+  /** The variables and attributes that it takes from modules, if they are known. */
+  readonly names: readonly string[] | undefined;
+  /** For a function in a module: that module's path without its extension, and the function's dotted name. */
+  readonly defined?: { readonly module: string; readonly name: string } | undefined;
+  /** For a function that a Python program has pickled. */
+  readonly pickled?: {
+    /** The folders of the program's search path. */
+    readonly path: readonly string[];
+    /** Whether this is the stored function, and no program has pickled it anew. */
+    readonly isResumed: boolean;
+    /** The parameters that calls get. Undefined for lazy inputs. */
+    parameters():
+      | { readonly positional: readonly string[]; readonly named: readonly string[] }
+      | undefined;
+  };
+}
 
 export interface PythonOutline {
   readonly parts: readonly CodePart[];
@@ -27,15 +48,12 @@ interface PythonOutlines {
  * @param files - the versions of each config file that the modules may parse; by default, the file as it is now
  */
 export function outlinePython(
-  { fn, options: { python }, cwd }: MapInFolder,
+  map: PythonMap | undefined,
   modules: readonly (readonly [path: string, text: Buffer])[],
   files: readonly (readonly [path: string, versions: readonly Buffer[]])[] | undefined,
 ): PythonOutlines | undefined {
-  const target = getPythonInfo(fn)?.target;
-  const source = target?.type === "source" ? target.source : undefined;
-  const entry = target?.type === "module" ? `${target.module}.${target.name}` : source?.name;
-  const names = source?.pickled ? source.pickled.names : entry?.split(".");
-  if (names === undefined || typeof python !== "string") return undefined;
+  if (map?.names === undefined || map.executable === undefined) return undefined;
+  const { names, executable, cwd } = map;
   if (modules.length === 0) return { root: { code: "" }, outlines: [] };
   const input = JSON.stringify({
     names,
@@ -47,12 +65,12 @@ export function outlinePython(
       : null,
   });
   return orElse(() => {
-    const output = execFileSync(python, pythonArguments("outline"), {
+    const output = execFileSync(executable, pythonArguments("outline"), {
       input,
       cwd: existsSync(cwd) ? cwd : undefined,
       stdio: ["pipe", "pipe", "ignore"],
-      timeout: pythonProcessLimits.checkMs,
-      maxBuffer: pythonProcessLimits.outlineBytes,
+      timeout: interpreterLimits.answerMs,
+      maxBuffer: interpreterLimits.outlineBytes,
     });
     // A wrapper script may print lines of its own.
     return JSON.parse(/^\{"outlines".*/m.exec(String(output))?.[0] ?? "") as PythonOutlines;

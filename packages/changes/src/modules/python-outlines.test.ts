@@ -1,9 +1,9 @@
 // Which tidying of Python modules counts. All cases are outlined by one process, and no call runs; each harmless
 // edit has near misses that can change a value. `module-edits.test.ts` in `e2e` follows some through real maps.
 import { execFileSync } from "node:child_process";
-import { changedCode, type ModuleOutline } from "@acme/changes";
 import { pythonArguments } from "@acme/python";
 import { expect, test } from "vitest";
+import { changedCode, type ModuleOutline } from "../edits/code-meaning.js";
 
 /** The text of `study.py`, and a replacement that is made in it and in `config.py`. */
 type Case = readonly [study: string, before: string, after: string];

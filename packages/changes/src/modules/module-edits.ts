@@ -3,26 +3,19 @@
 // (an "outline"), and leaves the decisions to `changedCode` and `configEdits`.
 import { hash } from "node:crypto";
 import { basename, dirname, join } from "node:path";
-import {
-  type Basis,
-  changedCode,
-  type Edits,
-  type Evidence,
-  firstOf,
-  hasSameContent,
-  type ModuleOutline,
-  variablesName,
-} from "@acme/changes";
-import { getPickled, getPythonInfo } from "@acme/futures";
 import type { CodePart, CodeUse } from "@acme/protocol";
-import { type CodeRecord, type FileRecord, type RunPaths, readSource } from "@acme/runs";
 import { getOrInsert } from "@acme/runtime/values";
 import { entryParts, moduleNameOf, outlineModule } from "@acme/serialize";
-import { displayPath } from "../dependencies/call-files.js";
-import type { CodeFiles } from "../dependencies/code-files.js";
-import { argumentPrefix, type MapConfigs, type StoredVariables } from "../dependencies/configs.js";
-import { outlinePython } from "../dependencies/python-outlines.js";
-import type { MapInFolder } from "../options/compute-options.js";
+import { firstOf } from "../compare/plan-text.js";
+import type { Evidence } from "../compare/plan-types.js";
+import { changedCode, type ModuleOutline } from "../edits/code-meaning.js";
+import type { CodeRecord, JudgedEdits } from "../edits/code-records.js";
+import { argumentPrefix, type ConfigTexts, type StoredVariables } from "../edits/config-texts.js";
+import type { Basis, Edits } from "../edits/edits.js";
+import { variablesName } from "../model/dependency.js";
+import { hasSameContent } from "../model/file-versions.js";
+import { displayPath } from "../today/display-path.js";
+import { readSource, type Source } from "../today/source.js";
 import {
   argumentEdits,
   type ChangedArgument,
@@ -30,13 +23,22 @@ import {
   configEdits,
   lookupsOf,
 } from "./config-edits.js";
+import { outlinePython, type PythonMap } from "./python-outlines.js";
 
-interface EditSources extends Pick<Evidence, "observations" | "today" | "isIgnored"> {
-  readonly map: MapInFolder;
-  readonly paths: RunPaths;
-  readonly record: FileRecord;
-  readonly code: CodeFiles;
-  readonly configs: MapConfigs;
+interface EditSources
+  extends Pick<Evidence, "observations" | "today" | "isIgnored" | "revisionOf" | "cwd"> {
+  /** Undefined for a JavaScript function or a program. */
+  readonly python: PythonMap | undefined;
+  /** The versions of the code, by their hash. */
+  readonly codes: ReadonlyMap<string, CodeRecord>;
+  readonly judgedEdits: JudgedEdits;
+  /** The folder with the stored texts, each named by its hash. */
+  readonly textFolder: string;
+  /** The module of a Python function that was given as text. */
+  readonly mainSource: Source | undefined;
+  /** A JavaScript function and its arguments. */
+  readonly packed: readonly (readonly Uint8Array[])[] | undefined;
+  readonly configs: ConfigTexts;
 }
 
 type Calls = Parameters<Evidence["editsSince"]>[2];
@@ -74,7 +76,7 @@ export class ModuleEdits {
       // The answer is stored, since outlining a large package takes seconds.
       const judged =
         question &&
-        this.#sources.record.judgedEdits.answer(hash("sha256", JSON.stringify(question)), () =>
+        this.#sources.judgedEdits.answer(hash("sha256", JSON.stringify(question)), () =>
           this.#compare(question),
         );
       return judged ?? { isSameFunction: false, entries: this.#wholeEdits(entries) };
@@ -103,8 +105,8 @@ export class ModuleEdits {
   }
 
   #question(from: string, to: string, calls: Calls, entries: Question["entries"]) {
-    const { map, record, observations, today } = this.#sources;
-    const [old, current] = [record.codes.get(from), record.codes.get(to)];
+    const { python, codes, revisionOf, observations, today } = this.#sources;
+    const [old, current] = [codes.get(from), codes.get(to)];
     if (old === undefined || current === undefined) return undefined;
     const loaded = observations.modulesOf(calls.revision);
     const known = new Set([...old.modules, ...current.modules].map(([path]) => path));
@@ -115,11 +117,10 @@ export class ModuleEdits {
       ...new Map(found.map(([path]) => [path, today.value("module", path) ?? ""])),
     ];
     const { revision, isUnfinished = false } = calls;
-    const hasGaps = !!record.revisions.get(revision)?.gap || observations.hasGaps(revision);
+    const hasGaps = !!revisionOf(revision)?.gap || observations.hasGaps(revision);
     const uses = this.#usesOf(revision, { before, loaded, hasGaps: hasGaps || isUnfinished });
     const hasSameFrame = old.frame === current.frame;
-    // A resume has no kernel, whose packages it could name.
-    const isResumed = getPickled(map.fn)?.versions === undefined;
+    const isResumed = python?.pickled?.isResumed ?? true;
     return uses && { before, now, uses, hasGaps, hasSameFrame, isResumed, entries };
   }
 
@@ -132,11 +133,11 @@ export class ModuleEdits {
       hasGaps,
     }: Pick<Question, "before" | "hasGaps"> & { loaded: Versions },
   ): CodeUse[] | undefined {
-    const { map, code, observations } = this.#sources;
+    const { python, mainSource, observations } = this.#sources;
     const uses = observations.uses.get(revision) ?? [];
-    const mainPath = code.mainSource?.path;
+    const mainPath = mainSource?.path;
     const isRecorded = uses.some(([path]) => path === (mainPath ?? path));
-    if (getPythonInfo(map.fn) && modules.length > 0 && !isRecorded) return undefined;
+    if (python && modules.length > 0 && !isRecorded) return undefined;
     // A process that was not observed may have run any function.
     return [
       ...uses,
@@ -160,8 +161,8 @@ export class ModuleEdits {
       const byVersion = new Map(versions.map((one, at) => [one.join(), all[at] as T]));
       return modules.map((one) => [...one, byVersion.get(one.join()) as T] as const);
     };
-    if (getPythonInfo(this.#sources.map.fn)) return this.#comparePython(question, texts, pick);
-    const { packed } = this.#sources.code;
+    const { python, packed } = this.#sources;
+    if (python) return this.#comparePython(python, question, texts, pick);
     if (packed === undefined || !question.hasSameFrame) return undefined;
     const parts = texts.map(([path, text]) => outlineModule(path, String(text)));
     const [old = [], current = []] = [before, now].map((modules) =>
@@ -179,11 +180,12 @@ export class ModuleEdits {
   }
 
   #comparePython(
+    map: PythonMap,
     question: Question,
     texts: readonly (readonly [path: string, text: Buffer])[],
     pick: <T>(all: readonly T[], modules: Versions) => (readonly [string, string, T])[],
   ): Edits | undefined {
-    const { map, configs } = this.#sources;
+    const { configs } = this.#sources;
     const { uses, hasGaps, hasSameFrame, entries } = question;
     const files = this.#filesOf(entries);
     const contents = files.map(
@@ -249,7 +251,7 @@ export class ModuleEdits {
     return [
       ...files.map(
         ([path]) =>
-          ({ reason: `${displayPath(path, this.#sources.map.cwd)} changed`, of: "data" }) as const,
+          ({ reason: `${displayPath(path, this.#sources.cwd)} changed`, of: "data" }) as const,
       ),
       ...argumentEdits(this.#argumentsOf(entries), undefined),
     ];
@@ -257,15 +259,15 @@ export class ModuleEdits {
 
   #describe(changed: ReturnType<typeof changedCode>): string[] {
     return changed.map(([path, names]) => {
-      const file = displayPath(path, this.#sources.map.cwd);
+      const file = displayPath(path, this.#sources.cwd);
       return `${names.length > 0 ? `${firstOf(names, ", ")} in ` : ""}${file} changed`;
     });
   }
 
   #textOf(path: string, sha256: string): Buffer | undefined {
-    const { paths, code } = this.#sources;
-    const source = [join(paths.sources, sha256), path].map(readSource);
-    const bytes = [code.mainSource, ...source].find((one) => one?.sha256 === sha256)?.bytes;
+    const { textFolder, mainSource } = this.#sources;
+    const source = [join(textFolder, sha256), path].map(readSource);
+    const bytes = [mainSource, ...source].find((one) => one?.sha256 === sha256)?.bytes;
     return bytes && Buffer.from(bytes);
   }
 }

@@ -1,23 +1,19 @@
 // Workers cannot record all outputs of calls. After the calls have ended, the run's owner adds the rest with
 // `linesAfterCalls`: the outputs of calls that were not fully observed, and the final state of files that several
 // calls wrote. If the owner crashes first, the next plan does this.
-import {
-  absentFile,
-  closeSnapshot,
-  type Evidence,
-  hasSameSizeAndTime,
-  type Observations,
-  type ObservedLine,
-  type Output,
-  type SharedList,
-  snapshotBefore,
-  stampOf,
-  wholeRun,
-} from "@acme/changes";
-import type { FileRecord } from "@acme/runs";
+
+import type { Evidence } from "../compare/plan-types.js";
+import { closeSnapshot, snapshotBefore } from "../compare/snapshots.js";
+import type { RevisionRecord, SharedList } from "../model/dependency.js";
+import { absentFile, hasSameSizeAndTime } from "../model/file-versions.js";
+import type { Observations } from "../model/observations.js";
+import { type ObservedLine, type Output, wholeRun } from "../model/observed-lines.js";
+import { stampOf } from "../today/file-stamp.js";
 
 export interface EndedCalls {
-  readonly record: FileRecord;
+  /** The snapshot of the revision is ended in here. */
+  readonly revisions: Map<number, RevisionRecord>;
+  readonly startedMs: number;
   readonly observations: Observations;
   readonly revision: number;
   readonly cwd: string;
@@ -69,26 +65,26 @@ function sharedOutputs({ observations, revision, untilMs }: EndedCalls): Output[
  * call has recorded. Drops the snapshot if all calls were fully observed.
  */
 function endSnapshot(ended: EndedCalls): Output[] {
-  const { record, observations, revision, untilMs, isDeclared } = ended;
-  const current = record.revisions.get(revision);
+  const { revisions, observations, revision, untilMs, isDeclared } = ended;
+  const current = revisions.get(revision);
   if (current === undefined || (current.snapshot && !current.snapshot.isOpen)) return [];
   if (current.gap === undefined && !observations.hasGaps(revision)) {
-    record.revisions.set(revision, { ...current, snapshot: undefined });
+    revisions.set(revision, { ...current, snapshot: undefined });
     return [];
   }
   const listing = ended.listing();
-  const start = current.snapshot ?? snapshotBefore(listing, record.watched?.startedMs ?? 0);
+  const start = current.snapshot ?? snapshotBefore(listing, ended.startedMs);
   if (listing === undefined || start.files === undefined) {
-    record.revisions.set(revision, { ...current, snapshot: { files: undefined } });
+    revisions.set(revision, { ...current, snapshot: { files: undefined } });
     return [];
   }
-  const changed = [...record.revisions.values()].flatMap(({ snapshot }) => snapshot?.changed ?? []);
+  const changed = [...revisions.values()].flatMap(({ snapshot }) => snapshot?.changed ?? []);
   const isOutput = (path: string) => observations.outputs.has(path) || isDeclared(path);
   const { snapshot, outputs } = closeSnapshot(
     { ...start, changed },
     { listing, untilMs, isOutput },
   );
-  record.revisions.set(revision, { ...current, snapshot });
+  revisions.set(revision, { ...current, snapshot });
   // An index points into a glob of inputs, so a file that appears there changes what it means.
   const inputs = new Set(start.files.flatMap(([path]) => (isOutput(path) ? [] : path)));
   const listed = new Set(

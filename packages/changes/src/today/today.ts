@@ -2,32 +2,41 @@
 // the object through which the plan looks up that state for files, folders, variables and software.
 
 import { delimiter, dirname } from "node:path";
-import {
-  absentFile,
-  currentValue,
-  type FileSurvey,
-  findProgram,
-  folderNames,
-  ownImage,
-  type RevisionRecord,
-  statOf,
-  type Today,
-  variableState,
-} from "@acme/changes";
-import type { FileRecord } from "@acme/runs";
 import { tryLstat } from "@acme/runtime/files";
 import { getOrInsert } from "@acme/runtime/values";
-import type { MapConfigs } from "../dependencies/configs.js";
-import type { MovedPython } from "../dependencies/moved-python.js";
-import type { MapSettings } from "../dependencies/settings.js";
-import { contextStates, type ProgramState } from "../options/program-state.js";
+import type { Pointers } from "../compare/pointers.js";
+import type { ConfigTexts } from "../edits/config-texts.js";
+import type { ValueDependency } from "../model/dependency.js";
+import { ownImage, type RevisionRecord, type Today } from "../model/dependency.js";
+import type { FileTable } from "../model/file-versions.js";
+import { absentFile } from "../model/file-versions.js";
+import { currentValue } from "./current-state.js";
+import { folderNames, statOf } from "./file-stamp.js";
+import type { FileSurvey } from "./file-survey.js";
+import type { MovedPython } from "./moved-python.js";
+import { findProgram } from "./software.js";
+import { variableState } from "./variables.js";
+
+/** The dependencies that all calls of a map have, and that are known before any of them runs. */
+export interface MapSettings {
+  readonly entries: readonly ValueDependency[];
+  /** The PATH that calls get. Undefined if they set their own, so that it says nothing about their programs. */
+  readonly searchPath: string | undefined;
+  /** The states of a Python program's settings that count only for the calls which report them. */
+  readonly ofSomeCalls?: Readonly<Record<string, string>> | undefined;
+  readonly pointers: Pointers;
+  /** Set if the program that would submit the map is not known, so that only files count. */
+  readonly isUnknown?: true;
+}
 
 interface TodaySources {
   readonly survey: FileSurvey;
-  readonly record: FileRecord;
+  readonly table: FileTable;
   readonly settings: MapSettings;
-  readonly configs: MapConfigs;
-  readonly program: ProgramState;
+  readonly configs: ConfigTexts;
+  /** The variables of the submitting program, and the states of its command line and time zone. */
+  readonly variables: Readonly<Record<string, string | undefined>>;
+  readonly context: ReadonlyMap<string, string>;
   readonly movedPython: MovedPython;
   /** The hashes of the stored modules, if calls run those and not the files. */
   readonly storedModules: ReadonlyMap<string, string> | undefined;
@@ -61,7 +70,7 @@ const isOfProgram = (kind: string, name: string): boolean =>
     statOf(dirname(name)) === undefined);
 
 export function lookAtToday(sources: TodaySources): Today {
-  const { survey, record, settings, program, storedModules, runParts } = sources;
+  const { survey, table, settings, variables, context, storedModules, runParts } = sources;
   const names = new Map<string, readonly string[]>();
   const values = new Map<string, readonly [string | undefined]>();
   const settingOf = (kind: string, name: string) =>
@@ -71,10 +80,10 @@ export function lookAtToday(sources: TodaySources): Today {
     if (moved !== undefined) return moved;
     if (kind === "path" && sources.movedPython.isAbovePython(name)) return undefined;
     if (settings.isUnknown && isOfProgram(kind, name)) return undefined;
-    if (kind === "variable") return variableState(name, program.variables);
+    if (kind === "variable") return variableState(name, variables);
     if (kind === "setting") return settings.ofSomeCalls && (settings.ofSomeCalls[name] ?? "");
     if (kind === "pointer") return settingOf(kind, name) ?? "";
-    if (kind === "context") return contextStates(program).get(name) ?? settingOf(kind, name);
+    if (kind === "context") return context.get(name) ?? settingOf(kind, name);
     // A view has no variables and arguments if the function is another user's.
     if (settings.isUnknown && kind === "entries" && !sources.configs.fileOf(name))
       return sources.configs.stateOf(name) || undefined;
@@ -92,7 +101,7 @@ export function lookAtToday(sources: TodaySources): Today {
       survey.lookAt(path);
       return survey.present.get(path) ?? absentFile;
     },
-    withHash: (path, stamp) => record.table.withHash(path, stamp),
+    withHash: (path, stamp) => table.withHash(path, stamp),
     names: (folder, isHidden = false) =>
       getOrInsert(names, `${isHidden} ${folder}`, () => folderNames(folder, isHidden)),
     value(kind, name, before) {

@@ -1,14 +1,16 @@
 // Nodes may lack a program that the submitting machine has on its PATH. That is no change.
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { expect, test } from "vitest";
-import type { MapSettings } from "../dependencies/settings.js";
-import { temporaryFolder } from "../fixtures/temporary-folder.js";
+import { expect, onTestFinished, test } from "vitest";
+import type { MapSettings } from "./today.js";
 import { isProgramAsPlanned } from "./today.js";
 
 test("a program is as planned until it, or the PATH, changes", async () => {
-  const bin = join(temporaryFolder(), "tools/bin");
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), "acme-today-")));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const bin = join(folder, "tools/bin");
   mkdirSync(bin, { recursive: true });
   const install = (name: string) => writeFileSync(join(bin, name), "#!/bin/sh", { mode: 0o755 });
   install("fit");

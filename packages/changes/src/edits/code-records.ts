@@ -1,8 +1,7 @@
 // When a run is started again with edited code, acme must decide whether the edit outdates its results. `CodeRecord` is
 // what the run stores about each version of its code for that comparison. `JudgedEdits` caches the decisions.
 
-import type { Edits } from "@acme/changes";
-import type { Move } from "../project-move.js";
+import type { Edits } from "./edits.js";
 
 export interface CodeRecord {
   /** A hash of the function without the texts of its modules. */
@@ -11,7 +10,10 @@ export interface CodeRecord {
   readonly modules: readonly (readonly [path: string, sha256: string])[];
 }
 
-export const moveCode = ({ frame, modules }: CodeRecord, move: Move): CodeRecord => ({
+export const moveCode = (
+  { frame, modules }: CodeRecord,
+  move: (path: string) => string,
+): CodeRecord => ({
   frame,
   modules: modules.map(([path, sha256]) => [move(path), sha256]),
 });

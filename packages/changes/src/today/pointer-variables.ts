@@ -1,13 +1,16 @@
 // Finds the variables of the submitting program whose values are paths, through which a library may find its data.
-// `pointers.ts` in the package `runs` decides what their change means.
+// `compare/pointers.ts` decides what their change means.
 
 import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { isAbsolute, resolve } from "node:path";
-import type { Pointers, ValueDependency } from "@acme/changes";
-import { isUsersVariable, mayBeCredential, rerunLimits } from "@acme/changes";
 import { getOrInsert } from "@acme/runtime/values";
-import { displayPath } from "./call-files.js";
+import type { Pointers } from "../compare/pointers.js";
+import { mayBeCredential } from "../exemptions/variables.js";
+import { rerunLimits } from "../limits.js";
+import type { ValueDependency } from "../model/dependency.js";
+import { displayPath } from "./display-path.js";
+import { isUsersVariable } from "./variables.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
