@@ -9,7 +9,7 @@ import { repositoryRoot } from "../code-rules/repository.js";
 import { Installation, installingMs, pythonProject } from "../python/installed.js";
 import { slurmFarm } from "../slurm/farm.js";
 
-const previousRelease = { version: "0.5.0", commit: "ba6bde66" };
+const previousRelease = { version: "0.6.0", commit: "7902ee64" };
 
 const functions = {
   python: ["square.py#square"],

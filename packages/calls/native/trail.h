@@ -1,5 +1,5 @@
 // The part of observe.c that copies a call's records into the run folder before the call changes a
-// file, since the record file is lost with a killed job. `map/trails.ts` explains these "trails".
+// file, since the record file is lost with a killed job. `watch/trails.ts` explains these "trails".
 //
 // A trail is a stretch of the record file, in the same order, so processes may copy at the same time.
 // A marker beside the record file has the trail's name, and says how far it goes.

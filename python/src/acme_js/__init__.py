@@ -76,7 +76,7 @@ __all__ = [
     "slurm_cluster_setup",
     "submit",
 ]
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 
 JS: Final[Mapping[str, float]] = {"LANG-js": 1}
 """What a task asks for that JavaScript workers have: one of their threads."""

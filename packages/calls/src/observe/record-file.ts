@@ -22,7 +22,7 @@ const incompleteBit = 0o100;
 
 export class RecordFile {
   readonly path: string;
-  /** The start of the names of its trails; see `map/trails.ts`. */
+  /** The start of the names of its trails; see `watch/trails.ts`. */
   readonly name: string;
   readonly #folder: string;
   #descriptor: number | undefined;

@@ -1,5 +1,5 @@
 // The places whose files are not a call's data: those of the system, of installed software, of caches, and temporary
-// ones. `user-files.ts` in the package `calls` applies them. Patterns match absolute paths, and folders end in a slash.
+// ones. `records/user-files.ts` applies them. Patterns match absolute paths, and folders end in a slash.
 import { oneOf } from "@acme/runtime/text";
 
 const words = (...texts: readonly string[]): string[] => texts.join(" ").split(" ");

@@ -1,7 +1,7 @@
 // Pure functions that combine a detached run's job records with the queue listing, to find which jobs belong to the
 // run and what state they are in. A detached run is a map that continues without the user's process, driven by a
 // coordinator process that another may succeed. `planTakeover` works out which jobs a process inherits, and
-// `toRunJob` describes one job for the client package.
+// `toRunJob` describes one job for the package `map`.
 import type { RunJob, RunProcess } from "@acme/futures";
 import {
   type AdoptedJob,

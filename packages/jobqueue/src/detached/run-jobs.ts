@@ -1,5 +1,5 @@
 // `BatchRunJobs` lists, submits and cancels the batch jobs of a detached run, a map that continues without the
-// user's process. The client package uses it through the interface `RunJobs`, which documents the methods. Jobs are
+// user's process. The package `map` uses it through the interface `RunJobs`, which documents the methods. Jobs are
 // found from the records in the run's folder and from the queue, so any process can create an instance.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { CandidateJob, KeptCluster, RunJob, RunJobs, RunProcess } from "@acme/futures";

@@ -1,4 +1,4 @@
-// A call can read parts of another run: a result, the table, the count or a log (see `core/run-reads.ts`).
+// A call can read parts of another run: a result, the table, the count or a log (see `run-reads.ts`).
 // This file fingerprints those parts, so that a later change outdates the call. `RunParts` records the
 // fingerprints while the call reads, and `currentRunParts` computes them again for a plan to compare.
 import { createHash, hash } from "node:crypto";

@@ -1,5 +1,5 @@
 // Handles scattered data, which a client sends through the scheduler or uploads directly to workers. This
-// file only chooses the workers; shell/gather.ts holds and sends the bytes. Copies from a failed scatter
+// file only chooses the workers; requests/gather.ts holds and sends the bytes. Copies from a failed scatter
 // are freed.
 //
 // Through the scheduler, `scatter` starts the transfers and `onTransferred` collects their outcomes. For a direct

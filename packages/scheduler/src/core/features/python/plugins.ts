@@ -1,4 +1,4 @@
-// Stores pickled plugins by name, for Python workers and nannies that register later. shell/plugins.ts
+// Stores pickled plugins by name, for Python workers and nannies that register later. requests/plugins.ts
 // sends them to those already connected. Corresponds to Dask's register_worker_plugin and related handlers.
 import { rejectRequest, reply, type TurnWith } from "../../engine/turn.js";
 import type { CoreRequest, RequestId } from "../../events.js";

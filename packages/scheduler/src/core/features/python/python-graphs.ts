@@ -217,7 +217,7 @@ const defaultSettings: TaskSettings = {
   annotations: null,
 };
 
-/** Converts a materialized Dask graph to a `GraphPlan`, from which engine/apply-graph.ts creates the tasks. */
+/** Converts a materialized Dask graph to a `GraphPlan`, from which graphs/apply-graph.ts creates the tasks. */
 export function planPythonGraph(
   graph: MaterializedGraph,
   isDesired: Uint8Array,
