@@ -417,7 +417,8 @@ describe("connections", () => {
     await vi.waitFor(() => expect(scheduler.outcomes.has("x")).toBe(true));
     scheduler.hangUp();
     await vi.waitFor(() => expect(log).toContain("reconnected"));
-    expect(scheduler.received.at(-1)).toEqual({
+    // The kept graph may already have followed it.
+    expect(scheduler.received).toContainEqual({
       op: "client-desires-keys",
       keys: ["x"],
       all: true,

@@ -8,7 +8,9 @@ import * as api from "./index.js";
 type AsyncFunctionConstructor = new (...parameters: string[]) => (...values: unknown[]) => unknown;
 const AsyncFunction = (async () => undefined).constructor as AsyncFunctionConstructor;
 
-const sources = readdirSync(import.meta.dirname).filter((name) => /^[^.]+\.ts$/.test(name));
+const sources = readdirSync(import.meta.dirname, { recursive: true, encoding: "utf8" }).filter(
+  (name) => /^(?!fixtures)[^.]+\.ts$/.test(name),
+);
 const examples = sources.flatMap((name) => {
   const source = readFileSync(join(import.meta.dirname, name), "utf8");
   const blocks = [...source.matchAll(/@example\n((?: *\*(?: .*)?\n)+?) *\*\//g)];

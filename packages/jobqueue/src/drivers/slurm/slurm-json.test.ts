@@ -6,7 +6,7 @@ import type { JobStatus } from "../driver.js";
 import { parseSqueueJson, parseSqueueText } from "./squeue.js";
 
 const fixture = (name: string) =>
-  readFileSync(new URL(`./fixtures/${name}`, import.meta.url), "utf8");
+  readFileSync(new URL(`../fixtures/${name}`, import.meta.url), "utf8");
 
 const idOf = ({ ref }: JobStatus) => (ref.index === null ? ref.jobId : `${ref.jobId}_${ref.index}`);
 const byId = (jobs: readonly JobStatus[]) => new Map(jobs.map((job) => [idOf(job), job]));

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { parsePartitions, parseQosMemory } from "./partitions.js";
 
 const fixture = (name: string) =>
-  readFileSync(new URL(`./fixtures/${name}`, import.meta.url), "utf8");
+  readFileSync(new URL(`../fixtures/${name}`, import.meta.url), "utf8");
 
 describe("partitions", () => {
   it("have the limits that SLURM prints, and no others", () => {

@@ -9,7 +9,7 @@ import { placeJobs } from "./place-jobs.js";
 import type { TestAnswer } from "./test-submission.js";
 
 const fixture = (name: string) =>
-  readFileSync(new URL(`./fixtures/${name}-farm.txt`, import.meta.url), "utf8");
+  readFileSync(new URL(`../fixtures/${name}-farm.txt`, import.meta.url), "utf8");
 const all = parsePartitions(fixture("scontrol"), fixture("sinfo"));
 
 function refused(stderr: string, timedOut = false): TestAnswer {
