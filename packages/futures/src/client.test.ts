@@ -417,7 +417,6 @@ describe("connections", () => {
     await vi.waitFor(() => expect(scheduler.outcomes.has("x")).toBe(true));
     scheduler.hangUp();
     await vi.waitFor(() => expect(log).toContain("reconnected"));
-    // The kept graph may already have followed it.
     expect(scheduler.received).toContainEqual({
       op: "client-desires-keys",
       keys: ["x"],
