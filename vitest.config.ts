@@ -14,6 +14,7 @@ const isSoak = process.env.ACME_TEST_SOAK === "1";
 const sideBySide = isSoak ? 1 : 4;
 
 const compareBytes = "packages/protocol/src/fixtures/compare-bytes.ts";
+const startInEmptyFolder = "packages/map/src/fixtures/start-in-empty-folder.ts";
 
 const endToEnd = {
   server: { deps: { external: [/\/dist\//] } },
@@ -35,7 +36,11 @@ const inFreshProcess = [
 const unit = {
   ...fromSource,
   test: {
-    setupFiles: ["packages/protocol/src/fixtures/seed-properties.ts", compareBytes],
+    setupFiles: [
+      "packages/protocol/src/fixtures/seed-properties.ts",
+      compareBytes,
+      startInEmptyFolder,
+    ],
     // Ends what hangs; a slow machine takes ten times as long as a fast one that has nothing else to do.
     testTimeout: 60_000,
     hookTimeout: 60_000,
