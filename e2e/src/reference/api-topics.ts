@@ -38,7 +38,7 @@ export const topics: readonly Topic[] = [
     name: "client",
     title: "Client and futures",
     files:
-      /^(futures\/(client|future|gather|wait|scatter|clusters\/target|task-options|inspection|core|shell)|comm|runtime)/,
+      /^(futures\/(client|future|gather|wait|scatter|.*target|task-options|inspection|core|shell)|comm|runtime)/,
   },
   { name: "task-graphs", title: "Task graphs", files: /^futures\/(delayed|graph)/ },
   {
