@@ -1,6 +1,7 @@
 // `pnpm test:all [prefix…] [--again] [--status]` runs the soak and the tests on external systems, and
 // records each result at once in e2e/results. It leaves out what has passed on the same code, unless
 // `--again` is given, so the same command continues after an interruption. `--status` runs nothing.
+// `pnpm soak` and `pnpm test:systems` are this command with `--page`, which keeps to the entries of one page.
 import { existsSync, readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { execa } from "execa";
@@ -20,7 +21,7 @@ const say = (text: string) => process.stdout.write(`${text}\n`);
 
 const { positionals: prefixes, values: flags } = parseArgs({
   allowPositionals: true,
-  options: { again: { type: "boolean" }, status: { type: "boolean" } },
+  options: { again: { type: "boolean" }, status: { type: "boolean" }, page: { type: "string" } },
 });
 
 const pages = new Map([
