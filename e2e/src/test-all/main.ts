@@ -29,13 +29,18 @@ const pages = new Map([
   [summaryPath("systems"), systemEntries()],
 ]);
 const entries = [...pages.values()].flat();
-const unknown = prefixes.filter((prefix) => !entries.some(({ name }) => name.startsWith(prefix)));
+const offered = flags.page === undefined ? entries : (pages.get(summaryPath(flags.page)) ?? []);
+/** Within a page, the first part of a name may be left out, as in `pnpm test:systems slurm`. */
+const matches = ({ name }: Entry, prefix: string): boolean =>
+  name.startsWith(prefix) ||
+  (flags.page !== undefined && name.replace(/^\w+\//, "").startsWith(prefix));
+const unknown = prefixes.filter((prefix) => !offered.some((entry) => matches(entry, prefix)));
 if (unknown.length > 0) {
   process.stderr.write(`no entry begins with ${unknown.join(" or ")}; --status lists them all\n`);
   process.exit(2);
 }
-const chosen = entries.filter(
-  ({ name }) => prefixes.length === 0 || prefixes.some((prefix) => name.startsWith(prefix)),
+const chosen = offered.filter(
+  (entry) => prefixes.length === 0 || prefixes.some((prefix) => matches(entry, prefix)),
 );
 
 const commit = headCommit();
