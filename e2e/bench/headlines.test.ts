@@ -9,6 +9,6 @@ import { headlineFiles } from "./headlines.js";
 it("the README, the benchmark page and its chart show the recorded figures", () => {
   const files = headlineFiles();
   expect(files.get("README.md")).toMatch(/^\| SLURM: .* s .*\d×/m);
-  expect(files.get("README.md")).toMatch(/^\| scheduler overhead: .* tasks\/s .*\d×/m);
+  expect(files.get("README.md")).toMatch(/^\| scikit-learn: .* s .*\d×/m);
   for (const [path, text] of files) expect(readFileSync(join(repository, path), "utf8")).toBe(text);
 });

@@ -1,6 +1,6 @@
 // The figures that people read first. The tables at the top of docs/benchmarks.md are from
 // one run in e2e/results/bench.md, and the page's other sections have runs of their own. The README's
-// table repeats one row of that page for each kind of use. Measures nothing.
+// table repeats the rows of that page that concern most users. Measures nothing.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fieldIn, repository } from "#e2e/harness/circumstances.js";
@@ -62,25 +62,28 @@ const largeResults: Headline = [
   ["dask", "ACME", "returned (s)"],
 ];
 
+const withMemory: Peer = ["joblib", "joblib with `Memory`"];
+const fromShell = "from the shell (s)";
+
+/** The jobs that most users run, each beside what they would otherwise use. */
 const kindsOfUse: readonly Headline[] = [
-  [
-    "Python: a later map of 8 trivial calls",
-    "small-maps",
-    "later map (s)",
-    ["joblib", "joblib with `Memory`"],
-  ],
-  ["Python: 500 tiny results, from the shell", "storage-tiny", "from the shell (s)", acme],
-  largeResults,
   [
     "scikit-learn: a search of 100 fits",
     "grid-search",
     gridSearchFigures.search,
     ["joblib", "joblib"],
   ],
-  ["SLURM: 200 calls of 2 s", "allocation-short", completion, array],
-  ["2,000 short programs", "programs", "time (ms/program)", ["hyperqueue", "HyperQueue"]],
-  ["Dask program: a pipeline", "python-pipeline", time, dask],
-  ["scheduler overhead: 10,000 empty tasks", "map-10k", "rate (tasks/s)", dask],
+  ["SLURM: an array script, 200 tasks of 2 s", "script-short", completion, array],
+  [
+    "Python: a pool's map of 20,000 calls",
+    "pool-jobs",
+    "map (s)",
+    ["floor", "`ProcessPoolExecutor`"],
+  ],
+  ["Python: a later map of 8 trivial calls", "small-maps", "later map (s)", withMemory],
+  ["Python: 500 tiny results, from the shell", "storage-tiny", fromShell, acme],
+  ["Python: 10,000 tiny results, from the shell", "storage-files", fromShell, withMemory],
+  largeResults,
 ];
 
 /** The workloads of the suite `headlines`. */
