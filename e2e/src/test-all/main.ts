@@ -29,7 +29,9 @@ const pages = new Map([
   [summaryPath("systems"), systemEntries()],
 ]);
 const entries = [...pages.values()].flat();
-const offered = flags.page === undefined ? entries : (pages.get(summaryPath(flags.page)) ?? []);
+const offered = [...pages].flatMap(([page, listed]) =>
+  page.endsWith(`${flags.page ?? ""}.md`) ? listed : [],
+);
 /** Within a page, the first part of a name may be left out, as in `pnpm test:systems slurm`. */
 const matches = ({ name }: Entry, prefix: string): boolean =>
   name.startsWith(prefix) ||

@@ -18,9 +18,8 @@ export type {
   Plan,
   ResultInfo,
 } from "./compare/plan-types.js";
-export type { Pointers } from "./compare/pointers.js";
 export { computedUnder } from "./compare/restorable.js";
-export { closeSnapshot, type Listing, snapshotBefore, snapshotOf } from "./compare/snapshots.js";
+export { type Listing, snapshotOf } from "./compare/snapshots.js";
 export {
   type CallChange,
   foldersAbove,
@@ -31,7 +30,6 @@ export {
   resultReadsIn,
   writerOf,
 } from "./compare/stage-links.js";
-export { changedCode, type ModuleOutline } from "./edits/code-meaning.js";
 export { type CodeRecord, JudgedEdits, moveCode } from "./edits/code-records.js";
 export {
   argumentPrefix,
@@ -39,25 +37,8 @@ export {
   type StoredArgument,
   type StoredVariables,
 } from "./edits/config-texts.js";
-export {
-  type Basis,
-  type CallArguments,
-  concerns,
-  type Edits,
-  type EntryEdit,
-  isSameCode,
-  withStates,
-} from "./edits/edits.js";
-export { changedEntries, wholeUse, withSameChanges } from "./edits/entry-changes.js";
-export { configOwners, type FlowFacts, findLookups, type Lookup } from "./edits/lookups.js";
-export {
-  hiddenSettings,
-  isFigure,
-  isIncidental,
-  isLog,
-  isNote,
-  isProjectText,
-} from "./exemptions/file-names.js";
+export { type CallArguments, concerns, isSameCode, withStates } from "./edits/edits.js";
+export { hiddenSettings, isFigure, isIncidental, isLog } from "./exemptions/file-names.js";
 export { knownFolders } from "./exemptions/index.js";
 export { isCredential, isForeignVariable, mayBeCredential } from "./exemptions/variables.js";
 export { rerunLimits, scriptSearchLimits } from "./limits.js";
@@ -76,7 +57,6 @@ export {
   type RevisionRecord,
   type SharedList,
   type Snapshot,
-  type Today,
   type ValueDependency,
   variablesName,
 } from "./model/dependency.js";
@@ -89,7 +69,6 @@ export {
   type FileVersion,
   hasHash,
   hasSameContent,
-  hasSameSizeAndTime,
   isAbsent,
   unknownFile,
 } from "./model/file-versions.js";
@@ -115,7 +94,6 @@ export { ModuleEdits } from "./modules/module-edits.js";
 export { outlinePython, type PythonMap } from "./modules/python-outlines.js";
 export { linesAfterCalls } from "./records/ended-calls.js";
 export { listNearby } from "./records/nearby-listing.js";
-export { UserFiles } from "./records/user-files.js";
 export { findMentions } from "./scripts/mentioned-files.js";
 export { isFile, isFolder, isInstalled, runtimeMarker } from "./scripts/script-places.js";
 export {
@@ -130,22 +108,15 @@ export { scriptVariables } from "./scripts/script-variables.js";
 export { readCommands, type ShellCommand, writtenBy } from "./scripts/shell-commands.js";
 export { findMaskingCommand } from "./scripts/shell-ending.js";
 export { findEvaluatedInput } from "./scripts/shell-evaluation.js";
-export { childrenOf, parseInPieces, parseShell } from "./scripts/shell-syntax.js";
 export { currentValue, machineId } from "./today/current-state.js";
 export { displayPath } from "./today/display-path.js";
-export { filesInFolder, folderNames, stampFrom, stampOf, statOf } from "./today/file-stamp.js";
+export { filesInFolder, stampFrom, stampOf, statOf } from "./today/file-stamp.js";
 export { FileSurvey, type HashFiles } from "./today/file-survey.js";
 export { growthCheck, nameOrder } from "./today/list-facts.js";
 export { moduleConfigs } from "./today/module-configs.js";
 export { describePython, MovedPython } from "./today/moved-python.js";
 export { pointerVariables } from "./today/pointer-variables.js";
-export {
-  findProgram,
-  isPythonPackage,
-  pythonFilesHash,
-  softwareVersion,
-  tooManyFiles,
-} from "./today/software.js";
+export { softwareVersion } from "./today/software.js";
 export { readSource, type Source } from "./today/source.js";
 export { isProgramAsPlanned, lookAtToday, type MapSettings } from "./today/today.js";
-export { containerVariables, isUsersVariable, variableState } from "./today/variables.js";
+export { containerVariables, variableState } from "./today/variables.js";
