@@ -1,6 +1,5 @@
 // Runs calls of JavaScript functions, Python functions and programs on a worker.
 
-export { scriptSearchLimits } from "@acme/changes/records";
 export type { CallShare } from "./call-variables.js";
 export { runAttachedProgram } from "./command/attached-program.js";
 export type { BatchScript, ScriptFiles, ScriptJobShape } from "./command/batch-script.js";

@@ -28,8 +28,6 @@ export const callLimits = Object.freeze({
 
 /** Limits for the Python processes in which acme workers run calls. */
 export const pythonProcessLimits = Object.freeze({
-  /** Timeout for probing an interpreter, which may start from a slow file server or a container image. */
-  checkMs: 120_000,
   /** How many calls have their argument names checked against the function's parameters before a map starts. */
   checkedCalls: 1_000,
   /** Time allowed for a file's imports, in addition to the call's time limit. */

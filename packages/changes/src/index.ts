@@ -41,7 +41,7 @@ export { type CallArguments, concerns, isSameCode, withStates } from "./edits/ed
 export { hiddenSettings, isFigure, isIncidental, isLog } from "./exemptions/file-names.js";
 export { knownFolders } from "./exemptions/index.js";
 export { isCredential, isForeignVariable, mayBeCredential } from "./exemptions/variables.js";
-export { rerunLimits, scriptSearchLimits } from "./limits.js";
+export { interpreterLimits, rerunLimits, scriptSearchLimits } from "./limits.js";
 export {
   type Acceptance,
   contextNames,

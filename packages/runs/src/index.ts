@@ -1,7 +1,6 @@
 // The main entry point, through which the client reads and writes run folders. Workers import the smaller
 // `write.ts`.
 
-export { readSource, rerunLimits, type Source } from "@acme/changes";
 export {
   beginContainer,
   type ContainerFields,
@@ -34,14 +33,12 @@ export {
 export { frameParts, readFrames, writeFrames } from "./files/frame-files.js";
 export { activeReadListener, listenToReads } from "./files/read-listener.js";
 export {
-  describeResult,
   holdsNothing,
   ResultFiles,
   type ResultOrigin,
   type StorePlace,
   type WrittenResult,
 } from "./files/result-files.js";
-export type { ResultForm } from "./files/result-form.js";
 export {
   checkDims,
   type FileOutputKind,

@@ -1,7 +1,6 @@
 // The entry point for workers, which store results and record the files that calls use. It omits the code
 // for reading run folders.
 
-export { rerunLimits } from "@acme/changes/records";
 export { ResultValueError } from "./errors.js";
 export type { ArrayHolder } from "./files/held-parts.js";
 export { appendObserved } from "./files/observed-writer.js";
@@ -13,18 +12,14 @@ export {
   type WrittenResult,
 } from "./files/result-files.js";
 export {
-  fitsSlot,
   markPythonOriginal,
   markPythonTuple,
   markPythonTypes,
   PickledResult,
   type PythonTypes,
   type ResultLayout,
-  type ResultShape,
   type ReturnedKind,
   resultArrays,
-  resultDtype,
-  resultLayout,
   tuple,
 } from "./files/result-values.js";
 export { assertSameRun, checkRunIdentity, type RunIdentity } from "./files/run-identity.js";

@@ -17,10 +17,10 @@ import {
 } from "@acme/runs";
 import { detachLimits } from "../core/detach-limits.js";
 import { parsedFiles } from "../dependencies/configs.js";
+import { ignoreMatcher } from "../dependencies/ignore.js";
 import { EarlierStageError } from "../errors/stage-errors.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import type { Foreground } from "../options/stage-options.js";
-import { ignoreMatcher } from "../rerun/run-files.js";
 import { type RunName, readRecord, recordPath, writeRecord } from "../status/records.js";
 import { runKey, StageFinder } from "../status/stages/find-stages.js";
 import { stageLimits } from "../status/stages/limits.js";

@@ -4,10 +4,10 @@
 
 import { createRequire } from "node:module";
 import type { ScriptFiles } from "@acme/calls";
-import { isFile } from "@acme/changes";
+import { isFile, type Source } from "@acme/changes";
 import type { AnyFunction } from "@acme/futures";
 import { getPythonInfo } from "@acme/futures";
-import type { FileRecord, Source } from "@acme/runs";
+import type { FileRecord } from "@acme/runs";
 import { moduleFilesOf } from "@acme/serialize";
 import { commandSpec } from "../command/command.js";
 import { isStorableModule } from "../stored/stored-code.js";

@@ -9,7 +9,9 @@ import {
   type ConfigTexts,
   displayPath,
   outlinePython,
+  readSource,
   rerunLimits,
+  type Source,
   type StoredArgument,
   type StoredVariables,
   stampOf,
@@ -23,8 +25,6 @@ import {
   type Move,
   moveBetween,
   type RunPaths,
-  readSource,
-  type Source,
   type StoredRun,
   storedSource,
 } from "@acme/runs";

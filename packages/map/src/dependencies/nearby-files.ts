@@ -1,18 +1,38 @@
 // If workers cannot observe which files a call opens, any file nearby may be one of its inputs, and a rerun must
-// check them all. `nearbyRoots` chooses the folders: the working directory, and those that the command names or
-// mounts. `listNearby` in `changes` lists the files below them.
+// check them all. `listNearMap` lists the files below the working directory, and below the folders that the command
+// names or mounts.
 
 import { join, resolve } from "node:path";
 import { templateText } from "@acme/calls";
-import { isFolder } from "@acme/changes";
+import { type Evidence, isFolder, type Listing, listNearby } from "@acme/changes";
+import type { RunPaths } from "@acme/runs";
 import { commandSpec } from "../command/command.js";
 import type { MapInFolder } from "../options/compute-options.js";
+import type { CodeFiles } from "./code-files.js";
 
 const mountOption =
   /(?:^|\s)(?:-B|--bind|-v|--volume|--mount|--container-mounts)[\s=]+["']?([^\s"']+)/g;
 
+interface NearbyOptions extends Pick<Evidence, "isIgnored" | "isAcmes"> {
+  readonly paths: RunPaths;
+  readonly timeLimitMs?: number | undefined;
+}
+
+export function listNearMap(
+  map: MapInFolder,
+  code: CodeFiles,
+  { paths, isIgnored, isAcmes, timeLimitMs }: NearbyOptions,
+): Listing | undefined {
+  return listNearby(nearbyRoots(map, code.folders), {
+    runFolder: paths.folder,
+    cwd: map.cwd,
+    isExcluded: (path) => isIgnored(path) || isAcmes(path),
+    timeLimitMs,
+  });
+}
+
 /** @param namedFolders - the folders among the command's constant arguments */
-export function nearbyRoots({ fn, cwd }: MapInFolder, namedFolders: readonly string[]): string[] {
+function nearbyRoots({ fn, cwd }: MapInFolder, namedFolders: readonly string[]): string[] {
   const spec = commandSpec(fn);
   if (spec === undefined) return [cwd];
   const text = [...spec.args.map(templateText), spec.script?.bytes ?? ""]

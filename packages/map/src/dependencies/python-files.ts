@@ -3,7 +3,13 @@
 
 import { hash } from "node:crypto";
 import { join, resolve } from "node:path";
-import { findMentions, readScript, runtimeMarker, type ScriptText } from "@acme/changes";
+import {
+  findMentions,
+  readScript,
+  runtimeMarker,
+  type ScriptText,
+  type Source,
+} from "@acme/changes";
 import type { PythonTarget } from "@acme/futures";
 import {
   getPickled,
@@ -12,7 +18,6 @@ import {
   sourceFile,
   type UserModule,
 } from "@acme/futures";
-import type { Source } from "@acme/runs";
 import type { MapDefinition } from "../options/compute-options.js";
 import { isRestored } from "../stored/stored-code.js";
 

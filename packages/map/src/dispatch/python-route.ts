@@ -13,6 +13,7 @@ import {
   type PythonSpec,
   startPython,
 } from "@acme/calls";
+import { readSource, type Source } from "@acme/changes";
 import { decodePython, loadConfig } from "@acme/config";
 import type { AnyFunction, PythonFunctionInfo } from "@acme/futures";
 import {
@@ -25,7 +26,6 @@ import {
 } from "@acme/futures";
 import { ArgumentError } from "@acme/protocol";
 import { type PythonCallRules, readPythonPickle, type ServedFunction } from "@acme/python";
-import { readSource, type Source } from "@acme/runs";
 import { programArguments } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
 import { commandSpec } from "../command/command.js";

@@ -4,6 +4,7 @@
 
 import { inspect } from "node:util";
 import { type DeclaredFilesOptions, readDeclared } from "@acme/calls";
+import type { Source } from "@acme/changes";
 import type { Client, TaskOptions } from "@acme/futures";
 import { isClient } from "@acme/futures";
 import type { Attributes } from "@acme/hdf5";
@@ -14,7 +15,6 @@ import {
   type ResultShape,
   resultDtype,
   resultLayout,
-  type Source,
   type StorageRules,
 } from "@acme/runs";
 import { computeOptionNames, mapOptions, spellingFor } from "@acme/runtime/text";

@@ -3,7 +3,7 @@
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
-import { pythonProcessLimits } from "@acme/calls";
+import { interpreterLimits } from "@acme/changes";
 import type { PythonFunctionInfo } from "@acme/futures";
 import { getDisplayPath, modulesByTarget } from "@acme/futures";
 import type { PickledFunction, PickledMap } from "@acme/protocol";
@@ -173,7 +173,7 @@ function runCheckScript(
   return new Promise((done, fail) => {
     const args = pythonArguments("check");
     const options = {
-      timeout: pythonProcessLimits.checkMs,
+      timeout: interpreterLimits.answerMs,
       cwd: existsSync(cwd) ? cwd : undefined,
     };
     const child = execFile(executable, args, options, (error, stdout, stderr) => {

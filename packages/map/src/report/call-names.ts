@@ -1,9 +1,8 @@
 // Names calls in messages. The calls of a batch script are named by their array index, since its user does not
 // know their numbers.
 
-import { type CallList, type CallNamer, taskIdAt } from "@acme/changes";
+import { type CallList, type CallNamer, rerunLimits, taskIdAt } from "@acme/changes";
 import { argumentsText, createInputFields, pythonText } from "@acme/runs";
-import { storageLimits } from "@acme/runs/limits";
 import { callsName, type Frontend, indicesName, shortenMiddle } from "@acme/runtime/text";
 import { commandSpec } from "../command/command.js";
 import { callArguments, type Inputs } from "../inputs/inputs.js";
@@ -40,7 +39,7 @@ export function makeCallsFormatter(
 
 const firstCalls = (ids: readonly number[], calls: CallList | undefined) =>
   ids
-    .slice(0, storageLimits.failuresShown)
+    .slice(0, rerunLimits.itemsShown)
     .map((taskId) => ({ taskId, index: calls?.ids?.indexOf(taskId) ?? taskId }));
 
 /**

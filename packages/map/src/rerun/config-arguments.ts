@@ -12,6 +12,7 @@ import {
   concerns,
   lookupsOf,
   outlinePython,
+  readSource,
   type StoredArgument,
   type StoredVariables,
   taskIdAt,
@@ -19,13 +20,7 @@ import {
 } from "@acme/changes";
 import { getPickled, getPythonInfo } from "@acme/futures";
 import type { ConfigKey } from "@acme/protocol";
-import {
-  type CallState,
-  type FileRecord,
-  type RunState,
-  readSource,
-  type StoredRun,
-} from "@acme/runs";
+import type { CallState, FileRecord, RunState, StoredRun } from "@acme/runs";
 import { getOrInsert, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import type { CodeFiles } from "../dependencies/code-files.js";
 import type { MapConfigs } from "../dependencies/configs.js";

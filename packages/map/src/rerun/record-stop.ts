@@ -1,8 +1,8 @@
 // Stores why a command has stopped, so that `acme accept` or `acme redo` can answer for just these changes.
 
 import type { CodeRecord } from "@acme/changes";
-import { displayPath, isFileDependency } from "@acme/changes";
-import { readSource, readStops, type Stop, storeSources, writeStops } from "@acme/runs";
+import { displayPath, isFileDependency, readSource } from "@acme/changes";
+import { readStops, type Stop, storeSources, writeStops } from "@acme/runs";
 import type { Comparison } from "./compare-run.js";
 import { redoObstacle } from "./refusal.js";
 

@@ -1,8 +1,8 @@
 // To find outdated results, a plan compares what the calls depended on with the current state. `inspectFiles`
 // gathers both sides as the plan's `Evidence`: it loads the run's records, and examines the files that they name.
-// It runs both before and after the calls. This file also matches paths against the `ignore` option.
+// It runs both before and after the calls.
 
-import { isAbsolute, join } from "node:path";
+import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { linesOfKilledCalls } from "@acme/calls";
 import type { MapSettings } from "@acme/changes";
@@ -18,7 +18,6 @@ import {
   isProgramAsPlanned,
   type Listing,
   linesAfterCalls,
-  listNearby,
   lookAtToday,
   type MatchedCalls,
   ModuleEdits,
@@ -39,14 +38,14 @@ import {
   type StoredResult,
   type StoredRun,
 } from "@acme/runs";
-import picomatch from "picomatch";
 import { commandSpec } from "../command/command.js";
 import { acmeFileTest } from "../dependencies/acme-files.js";
 import type { NeededFiles } from "../dependencies/call-files.js";
 import { type CodeFiles, hashedFiles } from "../dependencies/code-files.js";
 import type { MapConfigs } from "../dependencies/configs.js";
+import { ignoreMatcher } from "../dependencies/ignore.js";
 import { NamedFiles } from "../dependencies/named-files.js";
-import { nearbyRoots } from "../dependencies/nearby-files.js";
+import { listNearMap } from "../dependencies/nearby-files.js";
 import { runsStoredModules } from "../dependencies/python-files.js";
 import { pythonMapOf } from "../dependencies/python-map.js";
 import { mapSettings } from "../dependencies/settings.js";
@@ -237,12 +236,7 @@ function buildEvidence(request: FilesRequest, inspection: Inspection): Evidence 
     isOnlyMoved: movedPython.isOnlyMoved,
     settings: [...settings.entries, ...configs.entries],
     listing() {
-      const rules = {
-        runFolder: paths.folder,
-        cwd,
-        isExcluded: (path: string) => isIgnored(path) || isAcmes(path),
-      };
-      nearby ??= { listing: listNearby(nearbyRoots(map, code.folders), rules) };
+      nearby ??= { listing: listNearMap(map, code, { paths, isIgnored, isAcmes }) };
       return nearby.listing;
     },
     scripts: new Set(hashedFiles(code)),
@@ -277,25 +271,3 @@ async function lookAtObserved(
   }
   table.knowsUses = true;
 }
-
-type Ignore = string | readonly string[] | undefined;
-
-/** As in `.gitignore`, a pattern without a slash matches at any depth, and a folder matches all below it. */
-function ignoreGlobs(ignore: Ignore): string[] {
-  return [ignore ?? []]
-    .flat()
-    .map((pattern) => pattern.replace(/\/+$/, ""))
-    .map((pattern) => (pattern.includes("/") ? pattern.replace(/^\.\//, "") : `**/${pattern}`))
-    .flatMap((glob) => [glob, `${glob}/**`]);
-}
-
-export function ignoreMatcher(ignore: Ignore, cwd: string): Evidence["isIgnored"] {
-  const globs = ignoreGlobs(ignore);
-  if (globs.length === 0) return () => false;
-  const matches = picomatch(globs, { dot: true });
-  return (path) => matches(displayPath(path, cwd)) || (globs.some(isAbsolute) && matches(path));
-}
-
-/** Returns the patterns as the sources of regular expressions, which can be sent to workers. */
-export const ignoreExpressions = (ignore: Ignore): string[] =>
-  ignoreGlobs(ignore).map((glob) => picomatch.makeRe(glob, { dot: true }).source);

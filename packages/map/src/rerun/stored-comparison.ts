@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import type { CommandSpec } from "@acme/calls";
-import { displayPath, stampOf } from "@acme/changes";
+import { displayPath, readSource, stampOf } from "@acme/changes";
 import type { AnyFunction } from "@acme/futures";
 import { getPythonInfo, modulesByTarget, sourceFile } from "@acme/futures";
 import {
@@ -14,7 +14,6 @@ import {
   moveBetween,
   type RunState,
   readFrames,
-  readSource,
   type StoredRun,
   workingFolder,
 } from "@acme/runs";

@@ -5,7 +5,7 @@ import { withClient } from "../dispatch/map-client.js";
 import { toClusterRequest } from "../options/cluster-options.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import type { RunPrinter } from "../report/run-printer.js";
-import { hashOnWorkers } from "../session/session-files.js";
+import { hashOnWorkers } from "../rerun/hash-files.js";
 
 export function hashOnCluster(
   options: MapDefinition["options"],

@@ -8,11 +8,12 @@ import { updateContainer } from "../control/upkeep.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { repeatInputs } from "../inputs/inputs.js";
+import { hashLocally } from "../rerun/hash-files.js";
 import { describeRun } from "../status/describe-run.js";
 import { acceptRun } from "./planning/accept-run.js";
 import { openRun } from "./planning/open-run.js";
 import { RunSession } from "./run-session.js";
-import { hashLocally, SessionFiles } from "./session-files.js";
+import { SessionFiles } from "./session-files.js";
 
 const named = (name: string) => Object.defineProperty(() => {}, "name", { value: name });
 

@@ -3,13 +3,13 @@
 // session. `damageWarnings` and `fileCountWarnings` are only printed.
 
 import { isDeepStrictEqual } from "node:util";
+import { rerunLimits } from "@acme/changes";
 import {
   damagedFiles,
   damagedText,
   type Ownership,
   type RunFile,
   type RunWarning,
-  rerunLimits,
   type StoredRun,
   writeRunFile,
 } from "@acme/runs";

@@ -3,88 +3,51 @@
 // tells workers what to observe, and `begin` starts hashing large files. After the calls, `end` warns about files
 // that changed while they ran.
 
-import { join } from "node:path";
-import { hashFile, readDeclared, VariableLostError, type WatchRules } from "@acme/calls";
+import { VariableLostError, type WatchRules } from "@acme/calls";
 import type { MapSettings } from "@acme/changes";
 import {
-  containerVariables,
   displayPath,
   type FileStamp,
   firstOf,
-  type HashFiles,
   hasHash,
   hasSameContent,
   isFileDependency,
-  listNearby,
   type MatchedCalls,
   machineId,
   type Observations,
   type ObservedLine,
   plan,
   type ResultInfo,
+  readSource,
   reasonTexts,
   rerunLimits,
+  type Source,
   snapshotOf,
   taskIdAt,
-  variableState,
 } from "@acme/changes";
 import type { Client } from "@acme/futures";
-import {
-  FileRecord,
-  isOlderRun,
-  mergeObservations,
-  readSource,
-  type Source,
-  storedSource,
-  storeSources,
-} from "@acme/runs";
+import { FileRecord, isOlderRun, mergeObservations, storedSource, storeSources } from "@acme/runs";
 import { recordLimits } from "@acme/runs/limits";
 import { commandSpec } from "../command/command.js";
 import { acmeFileTest } from "../dependencies/acme-files.js";
 import { commandCodeFiles, withFormerScripts } from "../dependencies/code-files.js";
 import { isParsedFile, MapConfigs } from "../dependencies/configs.js";
-import { nearbyRoots } from "../dependencies/nearby-files.js";
-import {
-  entriesPerCall,
-  expectedGap,
-  isObservationOn,
-  runsOnDask,
-} from "../dependencies/observation.js";
+import { ignoreMatcher } from "../dependencies/ignore.js";
+import { listNearMap } from "../dependencies/nearby-files.js";
+import { expectedGap, isObservationOn, runsOnDask } from "../dependencies/observation.js";
 import { runsStoredModules } from "../dependencies/python-files.js";
-import { contextStates, type ProgramState, programState } from "../options/program-state.js";
+import { type ProgramState, programState } from "../options/program-state.js";
 import { changedResults, makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { withStoredInputs } from "../rerun/config-arguments.js";
+import { hashLocally, hashOnWorkers } from "../rerun/hash-files.js";
 import { spellChoices } from "../rerun/refusal.js";
-import {
-  ignoreExpressions,
-  ignoreMatcher,
-  inspectFiles,
-  type RunFiles,
-} from "../rerun/run-files.js";
+import { inspectFiles, type RunFiles } from "../rerun/run-files.js";
 import { indexOutputs } from "../status/run-index.js";
 import { StageWarnings } from "../status/stages/stage-warnings.js";
 import type { OwnedRun } from "./planning/open-run.js";
 import type { MapOnDisk } from "./planning/plan-run.js";
 import { recordListings, recordPlan, textsToKeep } from "./planning/record-plan.js";
-
-/** Hashes files one at a time in this process. */
-export const hashLocally: HashFiles = async (paths) => {
-  const stamps = [];
-  for (const path of paths) stamps.push(await hashFile(path));
-  return stamps;
-};
-
-export const hashOnWorkers =
-  (client: Client): HashFiles =>
-  async (paths) => {
-    // The tasks are not pure, since the same path may have different content next time.
-    const futures = client.map(hashFile, [paths], { pure: false });
-    try {
-      return await Promise.all(futures.map((future) => future.result().catch(() => undefined)));
-    } finally {
-      for (const future of futures) future.release();
-    }
-  };
+import { watchRules } from "./watch-rules.js";
 
 const storedSources = ({ paths }: OwnedRun["storedRun"], { watched }: FileRecord): Source[] =>
   (watched?.sources ?? []).map(([path, sha256]) => storedSource(paths, path, sha256));
@@ -199,43 +162,11 @@ export class SessionFiles {
     return this.#map.program ?? programState();
   }
 
-  /** The rules for observing calls on workers. Undefined on Dask's workers, and for a run that 0.2 has detached. */
+  /** The rules for observing calls on workers. Undefined on Dask's workers, and if nothing is watched. */
   get rules(): WatchRules | undefined {
-    const { fn, options, cwd, inputs } = this.#map;
-    const { storedRun, calls } = this.#run;
-    const { paths, run } = storedRun;
     const { watched } = this.record;
     if (watched === undefined || runsOnDask(this.#map)) return undefined;
-    const { lookedMs, machine, searchPath, shared, staleOutputs = [] } = watched;
-    const { program } = this;
-    const states = [...Object.keys(program.variables), containerVariables].map(
-      (name) => [name, variableState(name, program.variables)] as const,
-    );
-    const resultPrefixes = [`${paths.name}_`, `.${paths.name}`].map((name) =>
-      join(paths.payload, name),
-    );
-    return {
-      ...{ cwd, lookedMs, machine, searchPath, shared, staleOutputs },
-      folder: paths.observed,
-      overwrites: paths.overwrites,
-      ignored: ignoreExpressions(run.ignore),
-      results: [
-        paths.container,
-        ...resultPrefixes,
-        ...(paths.payload === paths.folder ? [] : [`${paths.payload}/`]),
-      ],
-      revision: run.revision ?? 0,
-      syncs: run.fsync,
-      replaces: calls.filter(({ newest }) => newest).length > this.#run.kept.size,
-      preloads: !watched.isObservingOff,
-      entriesPerCall: entriesPerCall(inputs.count),
-      sources: new Map(watched.sources),
-      variables: new Map([...states, ...contextStates(program)]),
-      lostVariables: program.lost,
-      searchedScripts: new Set(watched.scripts.map(([path]) => path)),
-      command: commandSpec(fn),
-      declared: readDeclared(options),
-    };
+    return watchRules(this.#map, this.#run, watched, this.program);
   }
 
   /** The observations that the owner records, in addition to the workers', when it accepts the plan. */
@@ -297,16 +228,12 @@ export class SessionFiles {
     if (record.watched === undefined || !current) return;
     record.watched = { ...record.watched, startedMs: Date.now() };
     if (!expectsGaps && commandSpec(fn) === undefined) return;
-    const timeLimitMs = expectsGaps ? undefined : rerunLimits.spareSnapshotMs;
-    const isIgnored = ignoreMatcher(run.ignore, cwd);
-    const isAcmes = acmeFileTest(this.#map, paths, this.#codeFiles);
-    const rules = {
-      runFolder: paths.folder,
-      cwd,
-      isExcluded: (path: string) => isIgnored(path) || isAcmes(path),
-      timeLimitMs,
-    };
-    const listing = listNearby(nearbyRoots(this.#map, this.#codeFiles.folders), rules);
+    const listing = listNearMap(this.#map, this.#codeFiles, {
+      paths,
+      isIgnored: ignoreMatcher(run.ignore, cwd),
+      isAcmes: acmeFileTest(this.#map, paths, this.#codeFiles),
+      timeLimitMs: expectsGaps ? undefined : rerunLimits.spareSnapshotMs,
+    });
     if (listing === undefined && !expectsGaps) return;
     record.revisions.set(current.revision, {
       ...current,

@@ -89,8 +89,11 @@ export async function adoptEarlierResults(
   const revision = lastRevisionOf(run.storedRun);
   if (revision < 0) return [];
   if (!run.record.revisions.has(revision)) await addRecord(run, evidence, present);
-  const outputs = [...observations.outputs].flatMap(([path, { stamp }]): Output[] =>
-    stamp === undefined ? [[path, "made", stampOf(path) ?? absentFile]] : [],
+  // The line could not replace what a later revision has written, and so would be added again at each plan.
+  const outputs = [...observations.outputs].flatMap(([path, { stamp, last }]): Output[] =>
+    stamp === undefined && last.revision <= revision
+      ? [[path, "made", stampOf(path) ?? absentFile]]
+      : [],
   );
   return outputs.length === 0
     ? []
