@@ -64,3 +64,15 @@ it.each([
   expect(error).toMatchObject({ code: "MODULE_MISMATCH" });
   expect(error.message).toContain("near.mjs");
 });
+
+it("fails a task that rejects a new executor too", async () => {
+  room = await Room.open({ nthreads: 1 });
+  const template = await room.teach((rejects: boolean) => {
+    if (rejects) Reflect.get(globalThis, Symbol.for("acme.task")).replaceExecutor("it is too old");
+  });
+  await room.value(await room.run(template, [false]));
+  expect((await room.outcome(await room.run(template, [true]))).type).toBe("returned");
+  await room.until(() => room.count("executor-ready") === 2);
+  const { error } = await room.failure(await room.run(template, [true]));
+  expect(error.message).toBe("this task cannot run even in a new executor: it is too old");
+});

@@ -107,6 +107,7 @@ export class TaskRunner {
   #contact: ClusterContact | undefined;
   #slotNumber = 1;
   #draining = false;
+  #startedCount = 0;
   /** Whether the executor is unusable and must start no more executions. */
   #isUnusable = false;
   /** Set from when a task secedes until `rejoin`. Meanwhile the slot takes back the queued executions. */
@@ -211,6 +212,7 @@ export class TaskRunner {
       this.#notifyBeforeTask(execution.command, nowMs);
       execution.startMs = this.#clockOffsetMs + nowMs;
       this.#running = execution;
+      this.#startedCount += 1;
       let report: Report | undefined;
       let isReported = false;
       try {
@@ -408,7 +410,10 @@ export class TaskRunner {
         const { address, security } = await this.#askCluster();
         return (await import("@acme/comm")).connect(address, { security });
       },
-      replaceExecutor(reason) {
+      replaceExecutor: (reason) => {
+        // Each new executor would ask for another, without end.
+        if (this.#startedCount === 1)
+          throw new Error(`this task cannot run even in a new executor: ${reason}`);
         execution.outdatedReason = reason;
         throw new RescheduleError(`this task needs a new executor: ${reason}`);
       },
