@@ -2,15 +2,16 @@
 
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { listNearby } from "@acme/changes";
 import type { AnyFunction } from "@acme/futures";
 import { runPaths } from "@acme/runs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { command } from "../command/command.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
-import { ignoreMatcher } from "../rerun/run-files.js";
+import type { MapInFolder } from "../options/compute-options.js";
 import { acmeFileTest } from "./acme-files.js";
 import { noCodeFiles } from "./code-files.js";
+import { ignoreMatcher } from "./ignore.js";
+import { listNearMap } from "./nearby-files.js";
 
 /** Lists a project with the runs `out`, `first` and `second`, and an `ACME_HOME`. */
 function snapshotOf(names: readonly string[], fn: AnyFunction = () => {}): string[] {
@@ -27,11 +28,11 @@ function snapshotOf(names: readonly string[], fn: AnyFunction = () => {}): strin
   vi.stubEnv("ACME_HOME", join(cwd, "home"));
   onTestFinished(() => void vi.unstubAllEnvs());
   const paths = runPaths(join(cwd, "out"), { name: "fit" });
-  const tests = [ignoreMatcher("scratch", cwd), acmeFileTest({ fn, cwd }, paths, noCodeFiles)];
-  const listing = listNearby([cwd], {
-    runFolder: paths.folder,
-    cwd,
-    isExcluded: (path) => tests.some((one) => one(path)),
+  const map = { fn, cwd } as MapInFolder;
+  const listing = listNearMap(map, noCodeFiles, {
+    paths,
+    isIgnored: ignoreMatcher("scratch", cwd),
+    isAcmes: acmeFileTest(map, paths, noCodeFiles),
   });
   return Array.from(listing?.keys() ?? [], (path) => relative(cwd, path)).sort();
 }
