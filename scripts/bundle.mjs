@@ -52,7 +52,7 @@ const whole = {
  * What programs carry in themselves, since of many files most of the time goes into finding them:
  * two hundred workers that start at once all look on one shared file system.
  */
-const carried = { worker: ["commander", "pino"] };
+const carried = { worker: ["commander", "pino", "@acme/credentials"] };
 
 /**
  * Libraries that are ES modules, and that a package loads late with `require`, which Node 22 allows only from
@@ -337,6 +337,8 @@ async function bundle({
     ...(isWhole ? asCommonJs : { splitting: true, chunkNames: "part-[hash]", format: "esm" }),
     ...(inside.length === 0 || isWhole ? {} : { banner: { js: requireBanner } }),
     ...(isProgram ? compact : {}),
+    // The bundles of our packages that go inside may not have been made yet.
+    conditions: ["@acme/source"],
     platform: "node",
     target: "node20.19",
     sourcemap: "linked",
@@ -382,7 +384,6 @@ const compact = { minifyWhitespace: true, lineLimit: 100 };
 const asCommonJs = {
   format: "cjs",
   outExtension: { ".js": ".cjs" },
-  conditions: ["@acme/source"],
   define: { "import.meta.url": "moduleUrl" },
   banner: { js: 'const moduleUrl = require("node:url").pathToFileURL(__filename).href;' },
 };
