@@ -20,6 +20,8 @@ const endToEnd = {
   server: { deps: { external: [/\/dist\//] } },
   globalSetup: ["e2e/src/slurm/end-farm.ts"],
   setupFiles: ["e2e/src/own-home.ts", compareBytes],
+  // Loading acme and warming up its code again took longer than the tests of many files.
+  isolate: false,
   testTimeout: 120_000,
   hookTimeout: 120_000,
   // What processes do takes long on a busy machine.

@@ -26,8 +26,8 @@ function roots(rounds: number) {
   for (let i = 0; i < rounds; i++) sum += Math.sqrt(i) % 3;
   return sum;
 }
-const long = () => roots(3e7);
-const short = () => roots(1e7);
+const long = () => roots(1.5e7);
+const short = () => roots(5e6);
 function analyse(text: string) {
   if (text === "7") throw new RangeError("no seven");
   return long() + short();

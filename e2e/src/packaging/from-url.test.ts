@@ -3,14 +3,14 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import { expect, it, onTestFinished } from "vitest";
-import { readSource, repositoryRoot } from "../code-rules/repository.js";
+import { readSource } from "../code-rules/repository.js";
 import { examplesIn } from "../docs/examples.js";
 import { npmEnvironment } from "../npm.js";
 import { skipWithReason } from "../skip-with-reason.js";
 import { isSoak } from "../soak-mode.js";
+import { lastCommitUrl } from "./last-commit.js";
 import { isNetworkFailure, mapWhenPacked } from "./tarballs.js";
 
 /** The first shell example of a page that contains `text`. */
@@ -29,7 +29,7 @@ it("the README's first commands install and run", { timeout: 900_000 }, async (c
   // The default of npm 12, which npm 11 can be given too.
   writeFileSync(join(home, ".npmrc"), "allow-git=none\n");
   const install = commandsWith("docs/guide/installing.md", "npm install git+");
-  const url = `git+${pathToFileURL(repositoryRoot)}`;
+  const url = await lastCommitUrl(folder);
   expect(install).toContain("git+file:///path/to/acme");
   const firstMap = commandsWith("README.md", "acme map");
   const commands = install.replace("git+file:///path/to/acme", url) + firstMap;

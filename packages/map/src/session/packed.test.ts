@@ -2,6 +2,7 @@
 // reruns and tidying.
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { findRun, RunState, readResults, tuple, verify } from "@acme/runs";
 import { appendLog, getLogPacks, PackedResults, PickledResult } from "@acme/runs/write";
 import { expect, test } from "vitest";
@@ -73,7 +74,7 @@ test("values, table and container match those of a run with files", async (conte
   expect(packsIn(folder)).toHaveLength(1);
   expect(await table(folder)).toEqual(await table(files.folder));
   expect(await verify(folder)).toMatchObject({ ok: true, checked: 7 });
-  const same = async () => JSON.stringify(await valuesIn(folder)) === JSON.stringify(wanted);
+  const same = async () => isDeepStrictEqual(await valuesIn(folder), wanted);
   expect(await same()).toBe(true);
   await tidy(folder);
   expect(packBytes(folder)).toBeLessThan(100_000);
