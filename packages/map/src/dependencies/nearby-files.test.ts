@@ -2,7 +2,6 @@
 
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import type { AnyFunction } from "@acme/futures";
 import { runPaths } from "@acme/runs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { command } from "../command/command.js";
@@ -14,8 +13,9 @@ import { ignoreMatcher } from "./ignore.js";
 import { listNearMap } from "./nearby-files.js";
 
 /** Lists a project with the runs `out`, `first` and `second`, and an `ACME_HOME`. */
-function snapshotOf(names: readonly string[], fn: AnyFunction = () => {}): string[] {
+function snapshotOf(names: readonly string[], script?: string): string[] {
   const cwd = temporaryFolder();
+  const fn = script === undefined ? () => {} : command("sh", ["-c", script], { cwd });
   const ofRun = (folder: string) =>
     [".acme/run.json", "fit.h5", "fit_payload/fit_0.h5", "provenance.json", "report.html"].map(
       (name) => `${folder}/${name}`,
@@ -55,7 +55,7 @@ test("leaves out logs, the project's notes, hidden and ignored files, and acme's
 });
 
 test("has the files of a run that the command names", () => {
-  const named = snapshotOf([], command("sh", ["-c", "acme results first --table | sum {0}"]));
+  const named = snapshotOf([], "acme results first --table | sum {0}");
   expect(named).toEqual([
     "first/fit.h5",
     "first/fit_payload/fit_0.h5",
