@@ -51,7 +51,10 @@ export class ProgressBar {
 
   update(counts: ProgressCounts): void {
     this.#counts = counts;
-    if (this.#nowMs() >= this.#nextDrawMs) this.#show();
+    if (this.#nowMs() < this.#nextDrawMs) return;
+    this.#show();
+    // Otherwise the timer, which is due too, would repeat the line.
+    this.#timer.refresh();
   }
 
   /** Shows the final state and ends the line. Pass `total` if it was unknown at the start. */

@@ -1,5 +1,5 @@
 // The progress bar's format, and how rarely it writes.
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { formatProgressBar, ProgressBar } from "./progress-bar.js";
 
 const state = { done: 21, failed: 0, total: 21, elapsedMs: 106_000 };
@@ -53,6 +53,20 @@ test("without a terminal, prints periodic lines and a final line", () => {
     "acme: 300/300 [00:30<00:00, 10.0it/s]\n",
     "acme: 300/300 [00:30<00:00, 10.0it/s]\n",
   ]);
+});
+
+test("prints one line if an update comes just before the timer", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const written: string[] = [];
+  const bar = new ProgressBar(300, { write: (text) => written.push(text) }, () => Date.now());
+  vi.advanceTimersByTime(9_999);
+  vi.setSystemTime(Date.now() + 1);
+  bar.update({ done: 100, failed: 0 });
+  vi.advanceTimersByTime(9_999);
+  expect(written).toEqual(["acme: 100/300 [00:10<00:20, 10.0it/s]\n"]);
+  vi.advanceTimersByTime(1);
+  expect(written).toHaveLength(2);
 });
 
 test("shows the count and the rate if the total is unknown", () => {
