@@ -1,4 +1,4 @@
-// Memory for very many calls; the soak "million" does the same with ten times as many.
+// Memory for very many calls; the soak "million" does the same with thirty times as many.
 import { expect, test } from "vitest";
 import { mapNoOps } from "./no-ops.js";
 
