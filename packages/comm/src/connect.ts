@@ -101,7 +101,7 @@ class ConnectAttempt {
       return new ConnectError(this.#address, "the caller's signal aborted it", { cause: reason });
     }
     if (this.#timeout.signal.aborted) {
-      const reason = `timed out after ${this.#timeoutMs} ms (${this.#explain(cause)})`;
+      const reason = `timed out after ${Math.round(this.#timeoutMs)} ms (${this.#explain(cause)})`;
       return new ConnectError(this.#address, reason, { cause });
     }
     if (isAcmeError(cause)) return cause;

@@ -368,6 +368,8 @@ export class Session {
       } catch (error) {
         if (isLast || signal?.aborted || !isAcmeError(error, "CONNECT_FAILED")) throw error;
         await this.#refreshAddress();
+        // On an overloaded machine, an attempt can end long after its own limit.
+        if (performance.now() >= untilMs) throw error;
       }
     }
   }
