@@ -20,12 +20,18 @@ const endToEnd = {
   server: { deps: { external: [/\/dist\//] } },
   globalSetup: ["e2e/src/slurm/end-farm.ts"],
   setupFiles: ["e2e/src/own-home.ts", compareBytes],
-  // Loading acme and warming up its code again took longer than the tests of many files.
-  isolate: false,
   testTimeout: 120_000,
   hookTimeout: 120_000,
   // What processes do takes long on a busy machine.
   expect: { poll: { timeout: 20_000 } },
+};
+
+const endToEndSideBySide = {
+  ...endToEnd,
+  // Loading acme and warming up its code again took longer than the tests of many files.
+  isolate: false,
+  maxWorkers: sideBySide,
+  sequence: { groupOrder: 1 },
 };
 
 /** They look at what their process has done or holds, so each has one of its own. */
@@ -196,23 +202,19 @@ export default defineConfig({
       },
       {
         test: {
-          ...endToEnd,
+          ...endToEndSideBySide,
           name: "e2e",
           include: ["e2e/{src,bench,conformance}/**/*.test.ts", "examples/*/src/**/*.test.ts"],
           // No folder is left out as a whole: a file that nobody has named runs here.
           exclude: [...long, ...soak, ...onSlurm, ...ofSystems],
-          maxWorkers: sideBySide,
-          sequence: { groupOrder: 1 },
         },
       },
       {
         test: {
-          ...endToEnd,
+          ...endToEndSideBySide,
           name: "e2e-long",
           include: long,
           exclude: [...soak, ...ofSystems],
-          maxWorkers: sideBySide,
-          sequence: { groupOrder: 1 },
         },
       },
       {
