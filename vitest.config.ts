@@ -26,14 +26,6 @@ const endToEnd = {
   expect: { poll: { timeout: 20_000 } },
 };
 
-const endToEndSideBySide = {
-  ...endToEnd,
-  // Loading acme and warming up its code again took longer than the tests of many files.
-  isolate: false,
-  maxWorkers: sideBySide,
-  sequence: { groupOrder: 1 },
-};
-
 /** They look at what their process has done or holds, so each has one of its own. */
 const inFreshProcess = [
   "packages/futures/src/shell/dropped-futures.test.ts",
@@ -202,19 +194,25 @@ export default defineConfig({
       },
       {
         test: {
-          ...endToEndSideBySide,
+          ...endToEnd,
           name: "e2e",
           include: ["e2e/{src,bench,conformance}/**/*.test.ts", "examples/*/src/**/*.test.ts"],
           // No folder is left out as a whole: a file that nobody has named runs here.
           exclude: [...long, ...soak, ...onSlurm, ...ofSystems],
+          // Loading acme and warming up its code again took longer than the tests of many files.
+          isolate: false,
+          maxWorkers: sideBySide,
+          sequence: { groupOrder: 1 },
         },
       },
       {
         test: {
-          ...endToEndSideBySide,
+          ...endToEnd,
           name: "e2e-long",
           include: long,
           exclude: [...soak, ...ofSystems],
+          maxWorkers: sideBySide,
+          sequence: { groupOrder: 1 },
         },
       },
       {

@@ -2,10 +2,11 @@
 // from-git.test.ts and wheel-commands.test.ts have the details.
 import { once } from "node:events";
 import { readdirSync, writeFileSync } from "node:fs";
+import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import { expect, it } from "vitest";
 import { TestFolder } from "../cluster-processes/processes.js";
-import { lastCommitUrl } from "../packaging/last-commit.js";
+import { repositoryRoot } from "../code-rules/repository.js";
 import { Installation, installingMs } from "./installed.js";
 
 const program = `
@@ -33,7 +34,7 @@ it("the wheel's command and LocalCluster compute, and a killed program leaves no
   using folder = new TestFolder();
   const installation = new Installation(folder.path);
   await installation.create(context);
-  const url = await lastCommitUrl(folder.path);
+  const url = `git+${pathToFileURL(repositoryRoot)}`;
   await installation.pip("wheel", "--no-deps", "--wheel-dir", "wheels", url);
   const [wheel] = readdirSync(folder.file("wheels"));
   expect(wheel).toMatch(/-py3-none-any\.whl$/);
