@@ -36,7 +36,12 @@ export { engineImage } from "../today/engine-images.js";
 export { hashWhole } from "../today/file-hashes.js";
 export { stampFrom, stampOf, statOf } from "../today/file-stamp.js";
 export { imageState } from "../today/image-state.js";
-export { findProgram, isChosenByPath, softwareVersion } from "../today/software.js";
+export {
+  findProgram,
+  installedPattern,
+  isChosenByPath,
+  softwareVersion,
+} from "../today/software.js";
 export {
   containerVariables,
   type Environment,
@@ -45,7 +50,7 @@ export {
   variableState,
   variablesNamedIn,
 } from "../today/variables.js";
-export { acmePackageOf, installedPattern } from "./acme-packages.js";
+export { acmePackageOf } from "./acme-packages.js";
 export { workersImage } from "./call-images.js";
 export { type FileActivity, fileActivity } from "./file-activity.js";
 export { outputOf, scriptText } from "./file-roles.js";

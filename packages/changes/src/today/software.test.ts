@@ -3,7 +3,13 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { findProgram, isChosenByPath, softwareOf, softwareVersion } from "./software.js";
+import {
+  findProgram,
+  installedPattern,
+  isChosenByPath,
+  softwareOf,
+  softwareVersion,
+} from "./software.js";
 
 const root = realpathSync(mkdtempSync(join(tmpdir(), "acme-software-")));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -97,3 +103,12 @@ test("of the system's programs, only interpreters are told from their namesakes"
   const programs = ["/usr/bin/cat", "/usr/bin/python3.11", "/usr/bin/Rscript", "/conda/bin/cat"];
   expect(programs.filter(isChosenByPath)).toEqual(programs.slice(1));
 });
+
+// The layouts of npm, pnpm and `acme spark pack`.
+test.each([
+  ["/p/node_modules/yaml/dist/index.js", "yaml"],
+  ["/p/node_modules/.pnpm/a@1/node_modules/@scope/a/index.js", "@scope/a"],
+  ["/p/node_modules/.elsewhere/1/node_modules/ws/index.js", "ws"],
+  ["/p/node_modules/.elsewhere/0/calls/dist/bundle/index.js", undefined],
+  ["/p/node_modules/.prisma/client/index.js", undefined],
+])("%s belongs to %s", (file, name) => expect(installedPattern.exec(file)?.[1]).toBe(name));

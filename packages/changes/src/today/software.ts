@@ -13,6 +13,12 @@ import { statOf } from "./file-stamp.js";
 
 const { systemPrograms, pythonPackages } = knownFolders.unversioned;
 
+/**
+ * Matches the folder of the installed package that a file belongs to, and captures its name. No name begins with a
+ * dot: such folders hold generated code, or the linked packages in an archive of `acme spark pack`.
+ */
+export const installedPattern = /^.*\/node_modules\/((?:@[^/]+\/)?[^./][^/]*)(?=\/)/;
+
 /** Returns the path that stands for the package or program, or undefined if its version does not count. */
 export function softwareOf(
   path: string,
@@ -24,7 +30,7 @@ export function softwareOf(
       path,
     ) ?? [];
   if (name !== undefined) return pythonPackages.test(name) ? undefined : `${site}/${name}`;
-  const npmFolder = /^(.*\/node_modules\/(?:@[^/]+\/)?[^./][^/]*)\//.exec(path)?.[1];
+  const npmFolder = installedPattern.exec(path)?.[0];
   if (npmFolder !== undefined) return stableNpmFolder(npmFolder);
   const rFolder = /^(.*)\/Meta\/nsInfo\.rds$/.exec(path)?.[1];
   const isVersioned = isExecuted && path !== process.execPath && !systemPrograms.test(path);
