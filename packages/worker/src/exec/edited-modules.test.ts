@@ -74,5 +74,6 @@ it("fails a task that rejects a new executor too", async () => {
   expect((await room.outcome(await room.run(template, [true]))).type).toBe("returned");
   await room.until(() => room.count("executor-ready") === 2);
   const { error } = await room.failure(await room.run(template, [true]));
-  expect(error.message).toBe("this task cannot run even in a new executor: it is too old");
+  expect(error).toMatchObject({ code: "TASK_REFUSED" });
+  expect(error.message).toMatch(/cannot run here: it is too old, even in a new executor$/);
 });

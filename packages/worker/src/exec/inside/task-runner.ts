@@ -7,6 +7,7 @@ import { AcmeError, isAcmeError } from "@acme/protocol";
 import type { RunningTask, SharedThreadSlot } from "@acme/runtime/task";
 import { decodeCall, isPromise } from "@acme/serialize";
 import type { ExecLimits } from "../../limits.js";
+import { TaskRefusedError } from "../execution.js";
 import {
   type Batch,
   type ClusterContact,
@@ -413,7 +414,7 @@ export class TaskRunner {
       replaceExecutor: (reason) => {
         // Each new executor would ask for another, without end.
         if (this.#startedCount === 1)
-          throw new Error(`this task cannot run even in a new executor: ${reason}`);
+          throw new TaskRefusedError(execution.command.key, `${reason}, even in a new executor`);
         execution.outdatedReason = reason;
         throw new RescheduleError(`this task needs a new executor: ${reason}`);
       },
