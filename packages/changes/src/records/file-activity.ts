@@ -179,7 +179,7 @@ class ActivityBuilder {
   #isTracked(path: string): boolean {
     if (!this.#rules.userFiles.roleOf(path) || this.#rules.isExcluded(path)) return false;
     // In a checkout, acme's own Python programs are not below `node_modules`.
-    if (path.endsWith(".py") && acmePackageOf(path)?.endsWith("/python")) return false;
+    if (acmePackageOf(path)?.endsWith("/python")) return false;
     // Node has replaced the bytes that it could not decode, so the file cannot be found again.
     const isDecoded = !path.includes("\uFFFD");
     if (!isDecoded) this.#gaps.add("a file name is not UTF-8");
