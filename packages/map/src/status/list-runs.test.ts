@@ -115,3 +115,13 @@ test("forgets the oldest runs, and tolerates a read-only home", async () => {
   vi.stubEnv("ACME_HOME", storedRun.paths.run);
   await expect(indexRun(storedRun)).resolves.toBeUndefined();
 });
+
+test("reads an entry again only when it has been replaced", async () => {
+  const run = await open(join(home, "out"));
+  const [first] = await indexedRuns();
+  expect((await indexedRuns())[0]).toBe(first);
+  const { run: record, paths } = await findRun(join(home, "out"));
+  await indexRun({ run: { ...record, runId: "later" }, paths });
+  expect(await indexedRuns()).toMatchObject([{ runId: "later" }]);
+  await run.close();
+});

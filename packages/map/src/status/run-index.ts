@@ -8,7 +8,7 @@ import { type Observations, outputFolders } from "@acme/changes";
 import { clustersFolder } from "@acme/credentials";
 import { publishBytes } from "@acme/hdf5";
 import { forEachFile, type StoredRun } from "@acme/runs";
-import { namesIn, removeFile, statCached } from "@acme/runtime/files";
+import { namesIn, removeFile, statCached, tryLstat } from "@acme/runtime/files";
 import { runListLimits } from "./limits.js";
 import { stageLimits } from "./stages/limits.js";
 
@@ -78,19 +78,29 @@ async function dropOldest(index: string): Promise<void> {
   await forEachFile(oldestFiles, ({ path }) => removeFile(path));
 }
 
+/** The entries that this process has read, by file and version. Reading them for each map would add half to a small one. */
+let readEntries = new Map<string, IndexedRun>();
+
 /** Returns the indexed runs, newest first, skipping damaged entries. File system errors are thrown. */
 export async function indexedRuns(): Promise<IndexedRun[]> {
   const index = indexFolder();
   const names = await namesIn(index);
-  const entries: IndexedRun[] = [];
+  const entries = new Map<string, IndexedRun>();
   const entryNames = names.filter((name) => /^[0-9a-f]+\.json$/.test(name));
   await forEachFile(entryNames, async (name) => {
-    const entry: unknown = await readFile(join(index, name), "utf8")
-      .then(JSON.parse)
-      .catch(() => undefined);
-    if (isEntry(entry)) entries.push(entry);
+    const path = join(index, name);
+    // An entry is replaced and never rewritten, so the listing has made NFS forget its earlier attributes.
+    const stats = tryLstat(path);
+    const version = `${path} ${stats?.ino} ${stats?.size} ${stats?.ctimeMs}`;
+    const entry: unknown =
+      readEntries.get(version) ??
+      (await readFile(path, "utf8")
+        .then(JSON.parse)
+        .catch(() => undefined));
+    if (isEntry(entry)) entries.set(version, entry);
   });
-  return entries.sort((a, b) => Date.parse(b.started) - Date.parse(a.started));
+  readEntries = entries;
+  return [...entries.values()].sort((a, b) => Date.parse(b.started) - Date.parse(a.started));
 }
 
 function isEntry(value: unknown): value is IndexedRun {
