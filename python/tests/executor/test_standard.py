@@ -49,11 +49,14 @@ def with_acme(flag, script):
     return assert_python_ok(flag, script, **paths)
 
 
-# Some of the tests allow less time than a job needs to start. Without its commands, SLURM is
-# neither used nor mentioned on stderr.
-commands = tempfile.TemporaryDirectory()
-os.symlink(shutil.which("node"), os.path.join(commands.name, "node"))
-os.environ["PATH"] = commands.name
+def setUpModule():
+    # Some of the tests allow less time than a job needs to start. Without its commands, SLURM is
+    # neither used nor mentioned on stderr. Not at import, which workers repeat.
+    commands = tempfile.mkdtemp(dir=".")
+    os.symlink(shutil.which("node"), os.path.join(commands, "node"))
+    os.environ["PATH"] = os.path.abspath(commands)
+
+
 assert_python_ok = script_helper.assert_python_ok
 executors.assert_python_ok = script_helper.assert_python_ok = with_acme
 multiprocessing.Pool = acme_js.Pool
