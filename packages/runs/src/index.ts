@@ -94,6 +94,7 @@ export {
   runNamesIn,
   type WhichRun,
 } from "./records/find-run.js";
+export { FolderWatch } from "./records/folder-watch.js";
 export {
   type CallMetadata,
   type DoneEntry,
@@ -149,12 +150,12 @@ export {
 export type { CodeVersion, RunFile, RunWarning, StoredRun } from "./records/run-file.js";
 export {
   assertUnowned,
-  FolderWatch,
   isAbandoned,
   isOwned,
   type Ownership,
   OwnerToken,
   ownerOf,
+  ownRunsFor,
   releaseDead,
 } from "./records/run-owner.js";
 export {

@@ -164,6 +164,9 @@ export const recordLimits = Object.freeze({
   jobHeartbeatMs: 2_000,
   /** An owner on another host is presumed dead after this long without a heartbeat. */
   silentMs: 120_000,
+  /** How long a claim waits for an owner whose program has ended, and how often it checks. */
+  endingOwnerMs: 30_000,
+  endingOwnerCheckMs: 50,
   /** Maximum attempts to claim a run while other processes compete for it. */
   claims: 16,
   /** The minimum interval between folder checks that are triggered by failed calls. */

@@ -23,6 +23,7 @@ import {
   type PlaceRequest,
   type ServeRequest,
 } from "@acme/protocol";
+import { ownRunsFor } from "@acme/runs";
 import { setProgramArguments, setTypedFolder } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
 import { commandLimits } from "../limits.js";
@@ -55,6 +56,7 @@ type MapRequest = Pick<ServeRequest, "op" | "handlers"> & {
 export async function serve(options: ServeOptions): Promise<void> {
   const { fd, version, signal } = options;
   const answers = new AnswerWriter(fd);
+  ownRunsFor(process.ppid);
   const endWarmWorkers = keepWorkersWarm();
   const session = new Session(answers, options.lines);
   const lines = createInterface({ input: process.stdin, signal });

@@ -18,6 +18,8 @@ export interface Token {
   readonly released: boolean;
   /** The coordinator's batch job. Jobs can be suspended, so such an owner needs a heartbeat to count as alive. */
   readonly job?: string | undefined;
+  /** The process id of the program that the owner serves, and outlives only to end its maps and jobs. */
+  readonly program?: number | undefined;
 }
 
 export const tokenPath = (folder: string, number: number) => join(folder, `owner-${number}.json`);

@@ -1,4 +1,6 @@
 // An owner that was suspended may wake up after another has taken its run over, and must then write nothing.
+
+import { spawnSync } from "node:child_process";
 import {
   mkdirSync,
   mkdtempSync,
@@ -11,6 +13,7 @@ import {
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { Journal } from "./journal.js";
 import { readHeartbeat } from "./owner-files.js";
@@ -72,6 +75,21 @@ it("is taken from a job only if that job has ended, or has been silent", async (
 it("is never taken from a live local process outside a batch job", async () => {
   await fallSilent(await claim(undefined));
   await expect(claim("1_1")).rejects.toMatchObject({ code: "RUN_IN_USE" });
+});
+
+it("waits for a local owner whose program has ended, but not for one whose program runs", async () => {
+  const first = await claim(undefined);
+  const path = join(folder, "owner-1.json");
+  const token = JSON.parse(readFileSync(path, "utf8"));
+  writeFileSync(path, JSON.stringify({ ...token, program: process.ppid }));
+  await expect(claim(undefined)).rejects.toMatchObject({ code: "RUN_IN_USE" });
+
+  writeFileSync(path, JSON.stringify({ ...token, program: spawnSync("true").pid }));
+  const second = claim(undefined);
+  expect(await Promise.race([second, sleep(200, "waits")])).toBe("waits");
+  expect(await isOwned(folder)).toBe(true);
+  writeFileSync(path, JSON.stringify({ ...token, released: true }));
+  expect([(await second).check(), first.check()]).toEqual(["held", "taken"]);
 });
 
 it("keeps what a displaced owner writes out of the journal", async () => {

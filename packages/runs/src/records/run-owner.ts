@@ -16,15 +16,14 @@
 // heartbeat stale, and try to create `owner-2.json`. B succeeds and deletes `owner-1.json`. C tries again,
 // finds B alive, and throws `RunInUseError`. When A wakes up, `check` returns `taken`, and A stops writing.
 //
-// Start at `OwnerToken.claim`. The functions after that class inspect a run's owner without claiming the run, and
-// `FolderWatch` signals to an owner that it has lost its folder.
+// Start at `OwnerToken.claim`. The functions after that class inspect a run's owner without claiming the run.
 
 import { randomUUID } from "node:crypto";
 import { closeSync, openSync, readFileSync, readlinkSync, renameSync, writeSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { basename, dirname, join, relative } from "node:path";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { Hdf5Error, publishBytes } from "@acme/hdf5";
 import { processExists, processStat } from "@acme/runtime";
 import {
@@ -56,6 +55,14 @@ export interface ClaimOptions {
   readonly predecessor?: string | undefined;
 }
 
+/** Set in `acme serve`. */
+let servedProgram: number | undefined;
+
+/** Says that this process will give up its runs once the process `pid` has ended, so that claims wait for that. */
+export function ownRunsFor(pid: number): void {
+  servedProgram = pid;
+}
+
 /** The part of the token that code working on a run needs. */
 export type Ownership = Omit<OwnerToken, "id" | "moveRun">;
 
@@ -84,12 +91,14 @@ export class OwnerToken {
     const started = new Date().toISOString();
     const birth = readProcessIdentity(process.pid);
     const location = { host: hostname(), pid: process.pid, pidNamespace: ownPidNamespace() };
-    const token = { id: randomUUID(), ...location, started, birth, released: false, job };
+    const purpose = { job, program: servedProgram };
+    const token = { id: randomUUID(), ...location, started, birth, released: false, ...purpose };
+    const check = { ...known, waitUntilMs: performance.now() + recordLimits.endingOwnerMs };
     for (let tries = 1; tries <= recordLimits.claims; tries++) {
       const numbers = await listTokenNumbers(folder);
       const newest = numbers.at(-1) ?? 0;
       const previousOwnerState =
-        newest > 0 ? await assertOwnerGone(folder, newest, known) : "ended";
+        newest > 0 ? await assertOwnerGone(folder, newest, check) : "ended";
       const ownerToken = new OwnerToken(folder, newest + 1, token);
       ownerToken.hasDisplaced = previousOwnerState === "silent";
       if (!(await ownerToken.#publish())) continue;
@@ -258,6 +267,8 @@ export class OwnerToken {
 interface OwnerCheckOptions extends Omit<ClaimOptions, "job"> {
   /** Whether a temporary file may be made in the folder, to read the clock of its file system. */
   readonly mayWrite?: boolean;
+  /** How long to wait for an owner that is ending, by `performance.now`. */
+  readonly waitUntilMs?: number;
 }
 
 /** Whether the run with this records folder has a live owner. */
@@ -343,6 +354,14 @@ async function assertOwnerGone(
   if (token.id !== undefined && token.id === options?.predecessor) return "ended";
   const isOnThisHost = isLocal(token);
   if (isOnThisHost && !isAliveLocally(token)) return "ended";
+  const isEnding =
+    isOnThisHost &&
+    token.program !== undefined &&
+    !isAliveLocally({ pid: token.program, birth: "" });
+  if (isEnding && performance.now() < (options?.waitUntilMs ?? 0)) {
+    await sleep(recordLimits.endingOwnerCheckMs);
+    return assertOwnerGone(folder, number, options);
+  }
   const isAlive =
     (isOnThisHost && token.job === undefined) || hasRecentHeartbeat(folder, path, options);
   if (isAlive) throw new RunInUseError(folder, token);
@@ -357,7 +376,7 @@ const ownPidNamespace = (): string | undefined =>
 const isLocal = ({ host, pidNamespace }: Token): boolean =>
   host === hostname() && (pidNamespace === undefined || pidNamespace === ownPidNamespace());
 
-function isAliveLocally({ pid, birth }: Token): boolean {
+function isAliveLocally({ pid, birth }: Pick<Token, "pid" | "birth">): boolean {
   // Some containers never reap a process whose parent was killed with it.
   if (!processExists(pid) || processStat(pid)?.state === "Z") return false;
   const currentBirth = readProcessIdentity(pid);
@@ -388,66 +407,4 @@ function readProcessIdentity(pid: number): string {
   const boot = orElse(() => readFileSync("/proc/sys/kernel/random/boot_id", "utf8"), undefined);
   const stat = processStat(pid);
   return boot === undefined || stat === undefined ? "" : `${boot.trim()} ${stat.startTicks}`;
-}
-
-/** Watches the run folder during a session, and signals when it is deleted, moved or taken over. */
-export class FolderWatch {
-  readonly #owner: Ownership;
-  /** Undefined until the payload folder has been created. */
-  #payload: string | undefined;
-  readonly #controller = new AbortController();
-  readonly #timer: NodeJS.Timeout;
-  #checkTimer: NodeJS.Timeout | undefined;
-  #checking: Promise<void> = Promise.resolve();
-
-  constructor(owner: Ownership) {
-    this.#owner = owner;
-    this.#timer = setInterval(() => this.#checkOwnership(), recordLimits.heartbeatMs).unref();
-  }
-
-  /** Starts watching the payload folder too. */
-  add(payload: string): void {
-    this.#payload = payload;
-  }
-
-  /** Aborts when the folder is lost. Its reason is the error to throw. */
-  get lost(): AbortSignal {
-    return this.#controller.signal;
-  }
-
-  /** Schedules a check. Requests that arrive in the meantime share it. */
-  lookSoon(): void {
-    this.#checkTimer ??= setTimeout(() => {
-      this.#checkTimer = undefined;
-      this.#checkOwnership();
-    }, recordLimits.folderCheckMs).unref();
-  }
-
-  /** Checks the folder immediately. */
-  async lookNow(): Promise<void> {
-    this.#checkOwnership();
-    await this.#checking;
-  }
-
-  /** Stops watching after a final check. */
-  async end(): Promise<void> {
-    clearInterval(this.#timer);
-    clearTimeout(this.#checkTimer);
-    await this.lookNow();
-  }
-
-  #checkOwnership(): void {
-    this.#checking = this.#checking.then(async () => {
-      if (this.lost.aborted) return;
-      try {
-        await this.#owner.refresh();
-        if (this.#payload !== undefined && statNow(this.#payload) === undefined) {
-          throw new RunFolderLostError(this.#payload, "it was deleted or moved");
-        }
-      } catch (error) {
-        if (error instanceof RunFolderLostError) this.#controller.abort(error);
-        // Other errors, such as a full disk or a brief server outage, must not end the run.
-      }
-    });
-  }
 }
