@@ -17,10 +17,13 @@ interface Work {
   readonly overlaps: boolean;
 }
 
-/** Many in each job; and more than half of its time, so that there is none for a second one. */
+/**
+ * Many in each job; and more than half of its time, so that there is none for a second one. In a shorter job, the
+ * successor would be leaving too by the time the first results need it, and they would wait for the next.
+ */
 const works: Readonly<Record<string, Work>> = {
   walltime: { limit: "00:01:00", tasks: 100, taskMs: 5_000, overlaps: true },
-  "walltime, long tasks": { limit: "00:03:00", tasks: 6, taskMs: 110_000, overlaps: false },
+  "walltime, long tasks": { limit: "00:04:00", tasks: 6, taskMs: 125_000, overlaps: false },
 };
 
 export async function walltime(findings: Findings, farm: SlurmFarm): Promise<void> {
