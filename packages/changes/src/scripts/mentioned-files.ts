@@ -5,7 +5,7 @@
 import { homedir } from "node:os";
 import { dirname, join, normalize, resolve } from "node:path";
 import { namesInSync } from "@acme/runtime/files";
-import { addTo, getOrInsert, orElse } from "@acme/runtime/values";
+import { getOrInsert, orElse } from "@acme/runtime/values";
 import { isLog } from "../exemptions/file-names.js";
 import { scriptSearchLimits } from "../limits.js";
 import { filesInFolder, statOf } from "../today/file-stamp.js";
@@ -40,12 +40,6 @@ export function findMentions(
   };
 }
 
-/** A relative path that a script has, and the variables that it would pass to a script of that name. */
-interface Name {
-  readonly path: string;
-  readonly variables: Variables;
-}
-
 /** Used once. Every name is tried in every folder, since a script's search path also holds for those it loads. */
 class MentionSearch {
   readonly found = new Set<string>();
@@ -53,8 +47,11 @@ class MentionSearch {
   readonly scripts = new Map<string, ScriptText>();
   readonly #workingFolders: readonly string[];
   readonly #words: ScriptWords[] = [];
-  /** By their first part. Most words are not files, and on NFS every failed `stat` asks the server. */
-  readonly #names = new Map<string, Name[]>();
+  /**
+   * The relative paths by their first part, each with the variables that its first mention would pass to a script of
+   * that name. Most words are not files, and on NFS every failed `stat` asks the server.
+   */
+  readonly #names = new Map<string, Map<string, Variables>>();
   readonly #folders: Set<string>;
   readonly #listings = new Map<string, readonly string[] | undefined>();
   readonly #tried = new Set<string>();
@@ -97,7 +94,10 @@ class MentionSearch {
       const path = normalize(name.replace(/^\/+/, "")).replace(/\/$/, "");
       if (path === ".") continue;
       const leavesFolder = /^(?:\.\.(?:\/|$)|~\/)/.test(path);
-      if (!leavesFolder) addTo(this.#names, path.replace(/\/.*/s, ""), { path, variables });
+      if (!leavesFolder) {
+        const paths = getOrInsert(this.#names, path.replace(/\/.*/s, ""), () => new Map());
+        getOrInsert(paths, path, () => variables);
+      }
       const direct = leavesFolder ? placesOf(path) : name.startsWith("/") ? [resolve(name)] : [];
       for (const one of direct) this.#try(one, variables);
     }
@@ -107,7 +107,7 @@ class MentionSearch {
     const list = () => orElse(() => namesInSync(folder), undefined);
     // The files of a folder that cannot be listed may still be readable.
     for (const entry of getOrInsert(this.#listings, folder, list) ?? [...this.#names.keys()]) {
-      for (const { path, variables } of this.#names.get(entry) ?? []) {
+      for (const [path, variables] of this.#names.get(entry) ?? []) {
         this.#try(join(folder, path), variables);
         // MATLAB finds the methods of a class in its folder.
         if (!entry.startsWith("@")) continue;

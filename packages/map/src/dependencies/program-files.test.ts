@@ -160,6 +160,12 @@ test("follows scripts through other languages and cycles, up to a limit", () => 
   expect(filesOf(["sh", "0.sh"], Object.fromEntries(chain)).scripts).toHaveLength(followedFiles);
 });
 
+test("does not follow a script into a checkout of acme", () => {
+  const acme = join(import.meta.dirname, "../../../acme/bin/acme.js");
+  const found = filesOf(["sh", "run.sh"], { "run.sh": `node ${acme} results out` });
+  expect(found).toEqual({ scripts: ["run.sh"], data: [] });
+});
+
 test("calls do not wait for a script that the program writes", () => {
   const cwd = temporaryFolder();
   writeFileSync(join(cwd, "fit.sh"), 'sed -i s/a/b/ "$0"');
