@@ -147,7 +147,7 @@ itInSoak(
     expect((await waitForRun(outputDir)).warned).toEqual(warned);
     await acme(project, "results", "out", "--tidy");
     expect((await describeRun(outputDir)).warned).toEqual(warned);
-    expect((await project.acme(["resume", "out"])).stderr).toContain("2 of 4 calls warned");
+    expect(await acme(project, "results", "out")).toContain("2 of 4 calls warned");
   },
   120_000,
 );
