@@ -140,11 +140,10 @@ def f(x):
 });
 
 itInSoak(
-  "after an undone edit, a result is valid again unless its failed call wrote a file",
+  "after an undone edit, a result is valid again unless its failed call overwrote its file",
   async () => {
-    // Only Linux counts what a process writes.
-    const kept = process.platform === "linux" ? 1 : 0;
-    const good = `${start}def f(x): return x`;
+    const saves = `if x == "writes": (HERE / "made").write_text("good")`;
+    const good = `${start}def f(x):\n  ${saves}\n  return x`;
     using project = new FunctionProject({ "f.py": good });
     const map = mapIn(project, ["prints", "writes"]);
     await map.update();
@@ -155,7 +154,7 @@ itInSoak(
     project.write("f.py", good);
     const again = new ParallelMap(python(`${project.path("f.py")}:f`), ["prints", "writes"]);
     const plan = await again.plan({ outputDir: project.path("out"), python: testedPython() });
-    expect(plan).toMatchObject({ kept, unfinished: 2 - kept });
+    expect(plan).toMatchObject({ kept: 1, unfinished: 1 });
   },
 );
 

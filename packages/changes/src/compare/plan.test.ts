@@ -119,6 +119,47 @@ test("after an undone edit results count again, unless their outputs have been o
   expect([...plan.restored.keys()]).toEqual([1]);
 });
 
+test("an undone edit does not restore a call whose output another has overwritten", () => {
+  const run = finished((one, input) => ({ outputs: [one.output(`${input}.out`, "whole")] }));
+  run.code = "second";
+  run.accept();
+  run.compute("b", { state: "failed", outputs: [run.output("a.out", "of b")] });
+  run.start("a");
+  run.code = "first";
+  expect(run.accept()).toEqual(["a"]);
+});
+
+test("a call runs again once the call that overwrote its output is corrected", () => {
+  const run = finished((one, input) => ({ outputs: [one.output(`${input}.out`, "whole")] }));
+  run.edit("b.dat=wrong");
+  expect(run.accept()).toEqual(["b"]);
+  run.compute("b", { outputs: [run.output("a.out", "of b")] });
+  expect(run.verdicts()).toEqual([]);
+  run.edit("b.dat=right");
+  expect(run.verdicts()).toEqual([
+    "outdated 1: b.dat changed",
+    "outdated 0: a.out was overwritten",
+  ]);
+  expect(run.accept()).toEqual(["a", "b"]);
+  for (const one of "ab") run.compute(one, { outputs: [run.output(`${one}.out`, "again")] });
+  expect(run.verdicts()).toEqual([]);
+});
+
+test("a scratch file outdates nothing while calls are corrected one at a time", () => {
+  const run = finished((one, input) => ({ outputs: [one.output("scratch", input)] }));
+  for (const [input, content] of [
+    ["a", 1],
+    ["b", 1],
+    ["c", 1],
+    ["b", 2],
+    ["c", 2],
+  ] as const) {
+    run.edit(`${input}.dat=corrected${content}`);
+    expect(run.accept()).toEqual([input]);
+    run.compute(input, { outputs: [run.output("scratch", `${input}${content}`)] });
+  }
+});
+
 test("a call that was to be redone stays pending when the run is interrupted", () => {
   const run = finished();
   expect(run.accept({ redo: new Set([1]) })).toEqual(["b"]);

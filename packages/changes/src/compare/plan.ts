@@ -20,13 +20,14 @@ import { addTo, getOrInsert } from "@acme/runtime/values";
 import { type Acceptance, isListedAtStart, keyOf, type SharedList } from "../model/dependency.js";
 import { hasSameContent, isAbsent } from "../model/file-versions.js";
 import { taskIdAt } from "../model/match-calls.js";
-import { damageReason } from "../model/observations.js";
+import { type Attempt, damageReason } from "../model/observations.js";
 import type { StaleOutput } from "../model/observed-lines.js";
 import type { Difference } from "./difference.js";
 import type { CallsByReason, CurrentState, DesiredState, Plan, ResultInfo } from "./plan-types.js";
 import { computedUnder, inPlace, isRestorable, subjectOf } from "./restorable.js";
 import { RunOutputs } from "./run-outputs.js";
 import { findStaleOutputs, sharedStaleOutputs } from "./stale-outputs.js";
+import { type TakenOutput, takenOutputs } from "./taken-outputs.js";
 import { type Finding, type Subject, Verdicts } from "./verdicts.js";
 
 /** Whether the result of call `id`, computed under `revision`, is valid under the accepted plan. */
@@ -89,6 +90,7 @@ class Planner {
   readonly #acceptedUntilUpdate = new AcceptedChanges();
   readonly #questioned = new AcceptedChanges();
   readonly #pending: number[] = [];
+  readonly #taken: ReadonlyMap<number, readonly TakenOutput[]>;
   readonly #restored = new Map<number, ResultInfo>();
   readonly #unchecked: number[] = [];
   readonly #stuck = new Set<Plan["stuck"][number]>();
@@ -110,6 +112,7 @@ class Planner {
     this.#forced = new Map(current.accepted.forced);
     for (let at = 0; at < (count ?? 0); at++) this.#positions.set(taskIdAt(calls, at), at);
     if (count === undefined) for (const id of results.keys()) this.#positions.set(id, id);
+    this.#taken = takenOutputs(evidence);
     const isActive = (id: number) => this.#positions.has(id) && !calls.returned.has(id);
     const hasLostAttempts =
       !desired.isReview && [...this.#positions.keys()].some((id) => this.#mayBeLost(id));
@@ -153,12 +156,21 @@ class Planner {
   plan(): Plan {
     const { calls, count, code, listsAt } = this.#desired;
     const { revision } = this.#current;
-    for (const [id, at] of this.#positions) {
+    const decide = (id: number, at: number) => {
       const isKept = this.#keepsResult(id);
       if (!isKept && count !== undefined) this.#pending.push(id);
       for (const list of listsAt(at))
         this.#lists.set(list, !isKept || this.#lists.get(list) === true);
+    };
+    // A call whose output another has taken comes last, since it depends on what becomes of that one.
+    const last: [id: number, at: number][] = [];
+    for (const [id, at] of this.#positions) {
+      if (this.#taken.has(id)) last.push([id, at]);
+      else decide(id, at);
     }
+    for (const [id, at] of last) decide(id, at);
+    if (last.length > 0)
+      this.#pending.sort((a, b) => this.#positions.get(a)! - this.#positions.get(b)!);
     const { newVersions, hasOtherFiles } = this.#newVersions();
     // A generator may have calls left.
     const hasCalls = this.#pending.length > 0 || count === undefined || !!this.#desired.grows;
@@ -271,7 +283,9 @@ class Planner {
   #forcedReason({ id, revision }: Subject, result: ResultInfo, findings: readonly Finding[]) {
     const { redo, calls, shown } = this.#desired;
     if (!redo.has(id) && computedUnder(result) < (this.#forced.get(id) ?? 0)) return "asked for";
-    const overwritten = calls.returned.has(id) ? this.#overwrittenOutput(id, revision) : undefined;
+    const overwritten = calls.returned.has(id)
+      ? this.#overwrittenOutput(id, revision)
+      : this.#abandonedOutput(id, revision);
     // If the journal overstates the result's revision, later plans could not detect a change.
     const hiddenChange = revision < computedUnder(result) ? findings[0]?.reason : undefined;
     const isDamaged = this.#current.evidence.observations.isDamaged(id, computedUnder(result));
@@ -288,6 +302,21 @@ class Planner {
   #force(id: number): void {
     this.#forced.set(id, this.#current.revision + 1);
     this.#changesResults = true;
+  }
+
+  /** Returns an output that other calls of the map have overwritten, in attempts whose results no longer count. */
+  #abandonedOutput(id: number, revision: number): string | undefined {
+    const outputs = this.#taken.get(id)?.filter((one) => one.revision === revision);
+    if (!outputs?.length) return undefined;
+    const pending = new Set(this.#pending);
+    const isAbandoned = (attempt: Attempt) => {
+      const result = this.#restored.get(attempt.id) ?? this.#current.results.get(attempt.id);
+      const isKept = result !== undefined && !pending.has(attempt.id);
+      return (
+        this.#positions.has(attempt.id) && !(isKept && computedUnder(result) === attempt.revision)
+      );
+    };
+    return outputs.find(({ others }) => others.every(isAbandoned))?.path;
   }
 
   /** Returns an output of a re-added call that another call has written while it was removed. */
