@@ -123,5 +123,5 @@ test("reads an entry again only when it has been replaced", async () => {
   const { run: record, paths } = await findRun(join(home, "out"));
   await indexRun({ run: { ...record, runId: "later" }, paths });
   expect(await indexedRuns()).toMatchObject([{ runId: "later" }]);
-  await run.close();
+  await run.close("cancelled", 3);
 });
