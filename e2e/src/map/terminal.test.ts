@@ -90,7 +90,6 @@ itInSoak("a resumed run reports its stored results, and starts its bar there", a
   const again = await mapIn(folder, 'outputDir: "out"');
   expect(again.screen.filter((line) => line.startsWith("acme:"))).toEqual([
     "acme: all 6 results already exist in out/f.h5",
-    expect.stringMatching(/^acme: to see the results: .* results out --report /),
   ]);
 });
 
