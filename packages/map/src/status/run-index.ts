@@ -78,7 +78,7 @@ async function dropOldest(index: string): Promise<void> {
   await forEachFile(oldestFiles, ({ path }) => removeFile(path));
 }
 
-/** The entries that this process has read, by file and version. Reading them for each map would add half to a small one. */
+/** What this process has read, by file and version. Reading a full list for each map would add half to a small one. */
 let readEntries = new Map<string, IndexedRun>();
 
 /** Returns the indexed runs, newest first, skipping damaged entries. File system errors are thrown. */
