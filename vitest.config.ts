@@ -211,7 +211,6 @@ export default defineConfig({
           name: "e2e-long",
           include: long,
           exclude: [...soak, ...ofSystems],
-          isolate: false,
           maxWorkers: sideBySide,
           sequence: { groupOrder: 1 },
         },
