@@ -137,12 +137,33 @@ test("a call runs again once the call that overwrote its output is corrected", (
   expect(run.verdicts()).toEqual([]);
   run.edit("b.dat=right");
   expect(run.verdicts()).toEqual([
-    "outdated 1: b.dat changed",
     "outdated 0: a.out was overwritten",
+    "outdated 1: b.dat changed",
   ]);
   expect(run.accept()).toEqual(["a", "b"]);
   for (const one of "ab") run.compute(one, { outputs: [run.output(`${one}.out`, "again")] });
   expect(run.verdicts()).toEqual([]);
+});
+
+test.each([
+  ["its input is replaced", (run: SimulatedRun) => (run.inputs = ["a", "d", "c"]), ["a", "d"]],
+  ["its data are corrected", (run: SimulatedRun) => run.edit("b.dat=right"), ["a", "b"]],
+])("a call that shared its output with another from the start runs again if %s", (_, edit, due) => {
+  const run = finished((one, input) => ({
+    outputs: [one.output(input === "c" ? "c.out" : "a.out", input)],
+  }));
+  expect(run.verdicts()).toEqual([]);
+  edit(run);
+  expect(run.accept()).toEqual(due);
+  for (const one of due) run.compute(one, { outputs: [run.output(`${one}.out`, "again")] });
+  expect(run.verdicts()).toEqual([]);
+});
+
+test("a scratch file outdates nothing while the other calls only repeat their work", () => {
+  const run = finished((one, input) => ({ outputs: [one.output("scratch", input)] }));
+  expect(run.accept({ redo: new Set([1, 2]) })).toEqual(["b", "c"]);
+  run.compute("b", { state: "failed", outputs: [run.output("scratch", "again")] });
+  expect(run.accept()).toEqual(["b", "c"]);
 });
 
 test("a scratch file outdates nothing while calls are corrected one at a time", () => {

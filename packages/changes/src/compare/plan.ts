@@ -20,14 +20,14 @@ import { addTo, getOrInsert } from "@acme/runtime/values";
 import { type Acceptance, isListedAtStart, keyOf, type SharedList } from "../model/dependency.js";
 import { hasSameContent, isAbsent } from "../model/file-versions.js";
 import { taskIdAt } from "../model/match-calls.js";
-import { type Attempt, damageReason } from "../model/observations.js";
+import { damageReason } from "../model/observations.js";
 import type { StaleOutput } from "../model/observed-lines.js";
 import type { Difference } from "./difference.js";
 import type { CallsByReason, CurrentState, DesiredState, Plan, ResultInfo } from "./plan-types.js";
 import { computedUnder, inPlace, isRestorable, subjectOf } from "./restorable.js";
 import { RunOutputs } from "./run-outputs.js";
 import { findStaleOutputs, sharedStaleOutputs } from "./stale-outputs.js";
-import { type TakenOutput, takenOutputs } from "./taken-outputs.js";
+import { takenOutputs } from "./taken-outputs.js";
 import { type Finding, type Subject, Verdicts } from "./verdicts.js";
 
 /** Whether the result of call `id`, computed under `revision`, is valid under the accepted plan. */
@@ -39,7 +39,11 @@ export const countsUnder = (
 
 /** The entry point: returns the plan that leads from the stored run to what the map asks for. */
 export function plan(current: CurrentState, desired: DesiredState): Plan {
-  return new Planner(current, desired).plan();
+  const planner = new Planner(current, desired, new Map());
+  const first = planner.plan();
+  // Whether a call has lost its output to another depends on what becomes of that one.
+  const taken = planner.takenOutputs();
+  return taken.size === 0 ? first : new Planner(current, desired, taken).plan();
 }
 
 function addOnce(reasons: CallsByReason, reason: string, id: number): void {
@@ -90,7 +94,8 @@ class Planner {
   readonly #acceptedUntilUpdate = new AcceptedChanges();
   readonly #questioned = new AcceptedChanges();
   readonly #pending: number[] = [];
-  readonly #taken: ReadonlyMap<number, readonly TakenOutput[]>;
+  /** The calls that must run again to mend an output, with its path. */
+  readonly #taken: ReadonlyMap<number, string>;
   readonly #restored = new Map<number, ResultInfo>();
   readonly #unchecked: number[] = [];
   readonly #stuck = new Set<Plan["stuck"][number]>();
@@ -103,7 +108,7 @@ class Planner {
   /** True if this plan changes the validity of any result. */
   #changesResults = false;
 
-  constructor(current: CurrentState, desired: DesiredState) {
+  constructor(current: CurrentState, desired: DesiredState, taken: ReadonlyMap<number, string>) {
     const { count, calls, code, update, shown, listsAt } = desired;
     const { results, evidence } = current;
     this.#current = current;
@@ -112,7 +117,7 @@ class Planner {
     this.#forced = new Map(current.accepted.forced);
     for (let at = 0; at < (count ?? 0); at++) this.#positions.set(taskIdAt(calls, at), at);
     if (count === undefined) for (const id of results.keys()) this.#positions.set(id, id);
-    this.#taken = takenOutputs(evidence);
+    this.#taken = taken;
     const isActive = (id: number) => this.#positions.has(id) && !calls.returned.has(id);
     const hasLostAttempts =
       !desired.isReview && [...this.#positions.keys()].some((id) => this.#mayBeLost(id));
@@ -156,21 +161,12 @@ class Planner {
   plan(): Plan {
     const { calls, count, code, listsAt } = this.#desired;
     const { revision } = this.#current;
-    const decide = (id: number, at: number) => {
+    for (const [id, at] of this.#positions) {
       const isKept = this.#keepsResult(id);
       if (!isKept && count !== undefined) this.#pending.push(id);
       for (const list of listsAt(at))
         this.#lists.set(list, !isKept || this.#lists.get(list) === true);
-    };
-    // A call whose output another has taken comes last, since it depends on what becomes of that one.
-    const last: [id: number, at: number][] = [];
-    for (const [id, at] of this.#positions) {
-      if (this.#taken.has(id)) last.push([id, at]);
-      else decide(id, at);
     }
-    for (const [id, at] of last) decide(id, at);
-    if (last.length > 0)
-      this.#pending.sort((a, b) => this.#positions.get(a)! - this.#positions.get(b)!);
     const { newVersions, hasOtherFiles } = this.#newVersions();
     // A generator may have calls left.
     const hasCalls = this.#pending.length > 0 || count === undefined || !!this.#desired.grows;
@@ -206,6 +202,24 @@ class Planner {
     };
   }
 
+  /** After `plan`: the kept calls whose output holds the work of a result that no longer counts. */
+  takenOutputs(): Map<number, string> {
+    const { evidence, results } = this.#current;
+    if (this.#desired.count === undefined) return new Map();
+    const pending = new Set(this.#pending);
+    return takenOutputs(evidence, {
+      isKept: ({ id, revision }) => {
+        const result = this.#restored.get(id) ?? results.get(id);
+        if (result === undefined || pending.has(id) || !this.#positions.has(id)) return false;
+        return computedUnder(result) === revision;
+      },
+      isRepeated: (attempt) =>
+        pending.has(attempt.id) &&
+        attempt === evidence.observations.attempts.get(attempt.id)?.at(-1) &&
+        this.#verdicts.sinceAttempt(attempt).length === 0,
+    });
+  }
+
   /**
    * Whether the revision has a snapshot or globs that are listed when calls start. It can store only one state of them,
    * so further calls need a new revision.
@@ -223,7 +237,7 @@ class Planner {
     const wasValid = result !== undefined && countsUnder(this.#lastPlan, id, result.revision);
     if (!result || this.#current.evidence.observations.hasRestarted(id, result.revision)) {
       // Force the call even without a result, because a worker presumed lost may still deliver an old one.
-      if (redo.has(id)) this.#force(id);
+      if (redo.has(id) || this.#taken.has(id)) this.#force(id);
       if (this.#restores(id, result)) return true;
       if (!calls.added.has(id)) this.#unfinishedCount += 1;
       if (wasValid) this.#changesResults = true;
@@ -281,11 +295,9 @@ class Planner {
 
   /** Returns a reason to compute a call that remains even if edits are undone. */
   #forcedReason({ id, revision }: Subject, result: ResultInfo, findings: readonly Finding[]) {
-    const { redo, calls, shown } = this.#desired;
+    const { redo, shown } = this.#desired;
     if (!redo.has(id) && computedUnder(result) < (this.#forced.get(id) ?? 0)) return "asked for";
-    const overwritten = calls.returned.has(id)
-      ? this.#overwrittenOutput(id, revision)
-      : this.#abandonedOutput(id, revision);
+    const overwritten = this.#taken.get(id);
     // If the journal overstates the result's revision, later plans could not detect a change.
     const hiddenChange = revision < computedUnder(result) ? findings[0]?.reason : undefined;
     const isDamaged = this.#current.evidence.observations.isDamaged(id, computedUnder(result));
@@ -302,34 +314,6 @@ class Planner {
   #force(id: number): void {
     this.#forced.set(id, this.#current.revision + 1);
     this.#changesResults = true;
-  }
-
-  /** Returns an output that other calls of the map have overwritten, in attempts whose results no longer count. */
-  #abandonedOutput(id: number, revision: number): string | undefined {
-    const outputs = this.#taken.get(id)?.filter((one) => one.revision === revision);
-    if (!outputs?.length) return undefined;
-    const pending = new Set(this.#pending);
-    const isAbandoned = (attempt: Attempt) => {
-      const result = this.#restored.get(attempt.id) ?? this.#current.results.get(attempt.id);
-      const isKept = result !== undefined && !pending.has(attempt.id);
-      return (
-        this.#positions.has(attempt.id) && !(isKept && computedUnder(result) === attempt.revision)
-      );
-    };
-    return outputs.find(({ others }) => others.every(isAbandoned))?.path;
-  }
-
-  /** Returns an output of a re-added call that another call has written while it was removed. */
-  #overwrittenOutput(id: number, revision: number): string | undefined {
-    const attempts = this.#current.evidence.observations.of(id, revision);
-    const isOverwritten = (path: string) =>
-      !this.#outputs.isShared(path) &&
-      this.#outputs
-        .get(path)
-        ?.writers.some(({ attempt }) => attempt.revision > revision && attempt.id !== id);
-    return attempts
-      .flatMap(({ outputs }) => outputs)
-      .find(([path, how]) => how === "made" && isOverwritten(path))?.[0];
   }
 
   /**

@@ -54,17 +54,14 @@ export function isRestorable(subject: Subject, run: RunView): boolean {
   return later.flatMap((one) => productsOf(one, run)).every(([path]) => isAsLeft(path));
 }
 
-/**
- * The files that hold an attempt's work: not its logs, nor what calls append to or overwrite in turn. That they did so
- * later does not count, since it may be the very mistake that the user has undone.
- */
+/** The files that hold an attempt's work: not its logs, nor what calls append to or overwrite in turn. */
 function productsOf(
   attempt: Attempt,
   { outputs, evidence }: RunView,
 ): (readonly [path: string, stamp: FileStamp | undefined])[] {
   const isProduct = ([path, how]: Output) =>
     how === "made"
-      ? !outputs.isShared(path, attempt.revision)
+      ? !outputs.isShared(path)
       : attempt.used.some(([kind, name]) => kind === "updated" && name === path);
   return attempt.outputs
     .filter((output) => isProduct(output) && !isLog(output[0]) && !evidence.isIgnored(output[0]))

@@ -70,16 +70,12 @@ export class RunOutputs {
   /**
    * Whether several calls write a file, such as a database or a scratch file. A call that takes a file over from a
    * removed call in a later revision does not make it shared.
-   *
-   * @param lastRevision - only attempts up to this revision count
    */
-  isShared(path: string, lastRevision = Infinity): boolean {
+  isShared(path: string): boolean {
     const writers = this.get(path)?.writers ?? [];
     if (writers.length < 2) return false;
-    return getOrInsert(this.#sharedCache, `${lastRevision} ${path}`, () => {
-      const attempts = writers
-        .map(({ attempt }) => attempt)
-        .filter(({ id, revision }) => id !== wholeRun && revision <= lastRevision);
+    return getOrInsert(this.#sharedCache, path, () => {
+      const attempts = writers.map(({ attempt }) => attempt).filter(({ id }) => id !== wholeRun);
       const byRevision = new Map(attempts.map(({ revision, id }) => [revision, id]));
       if (attempts.some(({ revision, id }) => byRevision.get(revision) !== id)) return true;
       return new Set(attempts.map(({ id }) => id).filter(this.#isActive)).size > 1;
