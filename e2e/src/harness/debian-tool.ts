@@ -21,7 +21,7 @@ export async function toolPath(
   let path = find(program);
   let cause: unknown;
   if (path === undefined) {
-    cause = await install(debianPackage).catch((error: unknown) => error);
+    cause = await installFromDebian(debianPackage).catch((error: unknown) => error);
     path = find(program);
   }
   if (path === undefined) skipWithReason(context, `${program} cannot be installed here`, cause);
@@ -33,7 +33,8 @@ function find(program: string): string | undefined {
   return folders.map((folder) => join(folder, program)).find((path) => existsSync(path));
 }
 
-async function install(debianPackage: string): Promise<void> {
+/** Rejects where that needs a password, or where there is no apt. */
+export async function installFromDebian(debianPackage: string): Promise<void> {
   const root = process.getuid?.() === 0 ? [] : ["sudo", "-n"];
   const apt = async (...args: string[]) => {
     // Tests that run side by side take turns.

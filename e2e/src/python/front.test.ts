@@ -3,6 +3,7 @@
 import { execa } from "execa";
 import { expect, it } from "vitest";
 import { repositoryRoot } from "../code-rules/repository.js";
+import { installFromDebian } from "../harness/debian-tool.js";
 import { install, installShared, interpreterOfRelease } from "../harness/python-environments.js";
 import { skipWithReason } from "../skip-with-reason.js";
 import { isSoak, itInSoak } from "../soak-mode.js";
@@ -24,9 +25,14 @@ it(
 );
 
 itInSoak("stores data frames for h5py and R", { timeout: 900_000 }, async (context) => {
+  const missing = await execa("Rscript", ["-e", "library(hdf5r)"])
+    .catch(() => installFromDebian("r-cran-hdf5r"))
+    .then(
+      () => undefined,
+      (error: unknown) => error,
+    );
   await expectFrontTests(installShared("frames").python, "test_frames");
-  const { failed } = await execa("Rscript", ["-e", "library(hdf5r)"], { reject: false });
-  if (failed) skipWithReason(context, "only h5py has read them, since R with hdf5r is missing");
+  if (missing) skipWithReason(context, "only h5py has read them: R's hdf5r is missing", missing);
 });
 
 it("continues runs of 0.3.0, 0.4.0 and 0.6.0", { timeout: 300_000 }, (context) => {

@@ -149,7 +149,7 @@ class Further(unittest.TestCase):
         # Without streams, a run is stored as version 0.5.0 did.
         with mock.patch.object(ParallelMap, "_splits_generators", False):
             script()
-        self.assertRaisesRegex(AcmeError, "earlier version.*random generator first", script)
+        self.assertRaisesRegex(AcmeError, "copies of the random generator first", script)
         redone = script(redo="doubtful")
         self.assert_distinct(redone)
         self.assertEqual(script(), redone)
