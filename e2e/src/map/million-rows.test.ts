@@ -16,12 +16,13 @@ const options = { outputDir: "out", fsync: false, local: true, progress: false }
 await new ParallelMap(train, range(${calls})).compute(options);
 `;
 
-test("a million rows stream through 64 MB of heap", { timeout: 1_800_000 }, async () => {
+test("a million rows stream through 96 MB of heap", { timeout: 1_800_000 }, async () => {
   const cwd = mkdtempSync(join(tmpdir(), "acme-rows-"));
-  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }), 600_000);
+  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }), 1_800_000);
   writeFileSync(join(cwd, "map.mjs"), map);
   await execa(process.execPath, ["map.mjs"], { cwd });
-  const words = ["--max-old-space-size=64", program, "results", "out", "--table"];
+  // The names of the files take half of it. Node can list a folder in parts only with the types, which NFS may omit.
+  const words = ["--max-old-space-size=96", program, "results", "out", "--table"];
   let rows = -1;
   let wrong = 0;
   for await (const line of execa(process.execPath, words, { cwd, buffer: false })) {
