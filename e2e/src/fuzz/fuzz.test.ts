@@ -61,7 +61,8 @@ it.each(firstInCi(1, modes))(
     expect(report.exitCodes).toEqual({ scheduler: 0, worker: 0 });
     expect(report.spoilt).toBeGreaterThan(report.inputs / 2);
     expect(report.memoryMB["scheduler heap"]?.end).toBeGreaterThan(5);
-    expect(report.memoryMB["scheduler heap"]?.growth).toBeLessThan(15);
+    // Its bounded histories may take about 20 MB, depending on how the sessions interleave.
+    expect(report.memoryMB["scheduler heap"]?.growth).toBeLessThan(25);
     expect(report.missingOps.filter((op) => options.mode === "harsh" || !isHarmful(op))).toEqual(
       [],
     );

@@ -61,11 +61,12 @@ it.each(Object.entries(largeResults))("runs a map whose results become large %s"
 );
 
 it("sweeps over large texts without a copy for every call at once", async () => {
-  await using cluster = await LocalCluster.start({ nWorkers: 1, threadsPerWorker: 2 });
+  // A local map sends four tasks for each slot, which here would exceed its limit on bytes.
+  await using cluster = await LocalCluster.start({ nWorkers: 1, threadsPerWorker: 12 });
   await using client = await Client.connect(cluster);
   const genomes = ["a", "c"].map((base) => base.repeat(10 * MB));
   const map = new ParallelMap(
-    (text: string, i: number) => sleep(60, text[i]),
+    (text: string, i: number) => sleep(1_000, text[i]),
     grid(genomes, upTo(40)),
   );
   let tasks = 0;
