@@ -13,7 +13,8 @@ import { stampOf } from "../today/file-stamp.js";
 export interface EndedCalls {
   /** The snapshot of the revision is ended in here. */
   readonly revisions: Map<number, RevisionRecord>;
-  readonly startedMs: number;
+  /** Undefined if the owner was killed before it sent a call. */
+  readonly startedMs: number | undefined;
   readonly observations: Observations;
   readonly revision: number;
   readonly cwd: string;
@@ -72,8 +73,11 @@ function endSnapshot(ended: EndedCalls): Output[] {
     revisions.set(revision, { ...current, snapshot: undefined });
     return [];
   }
+  const { startedMs } = ended;
   const listing = ended.listing();
-  const start = current.snapshot ?? snapshotBefore(listing, ended.startedMs);
+  const start =
+    current.snapshot ?? (startedMs === undefined ? undefined : snapshotBefore(listing, startedMs));
+  if (start === undefined) return [];
   if (listing === undefined || start.files === undefined) {
     revisions.set(revision, { ...current, snapshot: { files: undefined } });
     return [];

@@ -112,7 +112,7 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   const revision = storedRun.run.revision ?? 0;
   const ended = {
     revisions: record.revisions,
-    startedMs: record.watched?.startedMs ?? 0,
+    startedMs: record.watched?.startedMs,
     observations,
     revision,
     cwd,
