@@ -93,6 +93,15 @@ class Rules(test_module_state.Project):
         self.create({**FILES, "lazy.py": HEAD + text}, script_with(["lazy"]) + EDIT)
         self.assertRegex(self.start().stderr, r"conf/c\.json has changed .* lazy\.G .*reload")
 
+    def test_the_first_import_of_a_package_is_no_change_of_its_folder(self):
+        text = "def load():\n    try: return int(open('absent.txt').read())\n"
+        text += "    except OSError: return 3\n"
+        text += "N = load()\nG = (x for x in range(N))\nimport os\nAT = N, os.urandom(9)\n"
+        text += "def high(): return bool(G), AT[0]"
+        script = "import sys; sys.dont_write_bytecode = False\n" + script_with(["fresh"])
+        self.create({"fresh/__init__.py": text}, script)
+        self.assertEqual(self.kept(), [0])
+
     def test_outputs_that_a_module_names_cost_no_import(self):
         text = "CFG = load()\nLOG = HERE / 'calls.log'\nopen('imports', 'a').write('x')\n"
         text += "def high(): return CFG['high'], LOG.write_text('x'), np.loadtxt('w.txt').size\n"

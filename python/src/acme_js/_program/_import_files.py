@@ -163,8 +163,18 @@ def _changed_files(
         touched = [one for one in folders | near if _time_of(one) > process_start()]
         times.update(dict.fromkeys(touched, float("inf")))
     changed = {ChangedFile(*one) for one in times.items() if one[1] > process_start()}
+    changed = {one for one in changed if not _has_only_gained_bytecode(one.path, scopes)}
     of_modules = map(os.path.abspath, modules.files.values()) if changed else ()
     return changed - {ChangedFile(one, times[one]) for one in of_modules if one in times}
+
+
+def _has_only_gained_bytecode(folder: str, modules: Iterable[str]) -> bool:
+    """Whether a folder last changed as the first import of these modules made ``__pycache__``."""
+    compiled = glob.glob(os.path.join(glob.escape(folder), "__pycache__", "*"))
+    if not compiled or sys.dont_write_bytecode:
+        return False
+    imported = (_time_of(vars(sys.modules[one]).get("__cached__") or "") for one in modules)
+    return _time_of(folder) <= min(max(imported), *map(_time_of, compiled))
 
 
 def _lacks(files: set[str], name: str) -> bool:
