@@ -1,3 +1,4 @@
+// Which files become outputs after calls that were not observed.
 import { expect, test } from "vitest";
 import type { RevisionRecord } from "../model/dependency.js";
 import { Observations } from "../model/observations.js";
