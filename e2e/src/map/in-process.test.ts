@@ -14,10 +14,17 @@ const script = (text: string) => command("sh", ["-c", text.replaceAll(/[{}]/g, "
 
 const read = (path: string) => (existsSync(path) ? readFileSync(path, "utf8") : "");
 
-/** Returns the commands of this process's children, by pid. */
-function children(): Map<number, string> {
+function allChildren(): number[] {
   const lists = readdirSync("/proc/self/task").map((id) => read(`/proc/self/task/${id}/children`));
-  const pids = lists.join(" ").split(" ").filter(Boolean).map(Number);
+  return lists.join(" ").split(" ").filter(Boolean).map(Number);
+}
+
+/** Test files share this process, and earlier ones may have left a service such as esbuild's. */
+const ofOthers = new Set(allChildren());
+
+/** Returns the commands of the children that these tests have started, by pid. */
+function children(): Map<number, string> {
+  const pids = allChildren().filter((pid) => !ofOthers.has(pid));
   return new Map(pids.map((pid) => [pid, read(`/proc/${pid}/cmdline`)]));
 }
 
@@ -34,7 +41,7 @@ it("starts the programs itself, with the variables of their slots, and leaves no
   });
   expect(values.map((value) => String(value).trim())).toEqual(Array(3).fill(`${process.pid} 1`));
   expect([{ ...process.env }, process.argv, process.stdout.write]).toEqual(before);
-  await expect.poll(() => children().size).toBe(0);
+  await expect.poll(() => [...children().values()]).toEqual([]);
 });
 
 it("kills only the call that exceeds its worker's memory, however large the program is", async () => {
