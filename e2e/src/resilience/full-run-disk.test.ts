@@ -45,6 +45,30 @@ test.for(
   expect(values).toEqual(Array.from({ length: calls }, (_, x) => x * 2));
 });
 
+test("does not compute all remaining calls in vain", { timeout: 120_000 }, async (context) => {
+  await using disk = await SmallDisk.make(context, "64m");
+  const cwd = mkdtempSync(join(tmpdir(), "acme-full-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+  const acme = new AcmeCommand(cwd, { ACME_HOME: join(cwd, "home") });
+  // Results of this size get an early copy, whose space is then freed. Somebody else fills that.
+  const filling = `
+import { appendFileSync, statfsSync } from "node:fs";
+export async function f(x) {
+  const disk = ${JSON.stringify(disk.path)};
+  appendFileSync("began", x + "\\n");
+  await new Promise((go) => setTimeout(go, 300));
+  const spareBytes = statfsSync(disk).bavail * statfsSync(disk).bsize - 200e3;
+  if (x >= 5 && spareBytes > 0) appendFileSync(disk + "/other", Buffer.alloc(spareBytes));
+  return new Float64Array(2 ** 14 * 3).fill(x);
+}`;
+  writeFileSync(join(cwd, "f.mjs"), filling);
+  // With a fixed size, all calls are sent at once, as on a cluster.
+  const worker = ["--local", "--workers", "1", "--mem", "1GB"];
+  const map = await acme.run("map", "f.mjs#f", "-i", "0:24", "-o", `${disk.path}/out`, ...worker);
+  expect(map.stderr).toMatch(/the run has stopped because the disk .* \(ENOSPC\)/);
+  expect(acme.lines("began")).not.toContain("23");
+});
+
 itInSoak("stops and resumes without room for a packed run's container", async (context) => {
   await using disk = await SmallDisk.make(context, "10m");
   const cwd = mkdtempSync(join(tmpdir(), "acme-full-"));

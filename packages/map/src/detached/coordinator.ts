@@ -64,6 +64,7 @@ class RunCoordinator {
   readonly #stopController = new AbortController();
   #isHandingOver = false;
   #hasEnded = false;
+  #hasFullDisk = false;
   /** Whether the worker in this coordinator's job is running. */
   #hasWorker = true;
   #isSupervised = false;
@@ -145,7 +146,8 @@ class RunCoordinator {
   }
 
   get #isFinishing(): boolean {
-    return this.#hasEnded || this.#stopController.signal.aborted || this.#progress.isComplete;
+    const isStopping = this.#hasFullDisk || this.#stopController.signal.aborted;
+    return this.#hasEnded || isStopping || this.#progress.isComplete;
   }
 
   #startWatchers(): void {
@@ -302,6 +304,11 @@ class RunCoordinator {
       onBegin: async (dashboard) => {
         if (dashboard !== null) await writeJson(dashboardPath(run), dashboard);
         if (run.batchSystem === undefined) this.#progress.startRateMeasurement();
+      },
+      // The job's worker is about to end, which must not hand the run over. Cancelling jobs needs a record.
+      onFullDisk: async () => {
+        this.#hasFullDisk = true;
+        await freeReserve(run).catch(() => {});
       },
     };
   }

@@ -87,7 +87,7 @@ export class CallDispatcher {
     this.recorder = new OutcomeRecorder(parts, this.#warnings);
     const post = (event: MapEvent) => this.#loop?.post(event);
     this.#fullDisk =
-      parts.folder && new FullDiskGuard(parts.folder, post, () => this.recorder.callArgs.keys());
+      parts.folder && new FullDiskGuard(parts.folder, post, parts.definition.coordinator);
   }
 
   /** Whether cancelled calls may still be running. */

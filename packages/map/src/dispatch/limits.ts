@@ -30,6 +30,8 @@ export const dispatchLimits = Object.freeze({
   jobEndPollMs: 5_000,
   /** The interval for checking whether a job that is past its end time has ended. */
   jobOverrunMs: 15_000,
+  /** How late the end of a task may be reported, when deciding whether it ran before space was freed. */
+  reportDelayMs: 2_000,
   /** The maximum number of distinct program warnings that a map prints. The call logs contain all of them. */
   programWarnings: 10,
   /**

@@ -28,4 +28,6 @@ export interface Coordinator {
   listJobs(): Promise<readonly RunJob[]>;
   /** Called when the cluster has started, before calls are submitted. */
   onBegin(dashboard: Dashboard | null): Promise<void>;
+  /** Called when a full disk stops the map, before its calls and jobs are cancelled. */
+  onFullDisk(): Promise<void>;
 }
