@@ -58,7 +58,9 @@ touch $1/$SLURM_ARRAY_TASK_ID`,
 it("lets local calls share what their cgroup has free", slow, async () => {
   const folder = new UserFolder(shell);
   // The script would ignore a kill of `dd` alone, and print a wrong size.
-  const call = `dd if=/dev/zero bs="$1"M count=1 status=none | { sleep 15; head -c 9 | wc -c; }`;
+  // The smallest call ends early, so that the largest starts beside the other two.
+  const read = "{ sleep $(($1 > 1 ? 20 : 5)); head -c 9 | wc -c; }";
+  const call = `dd if=/dev/zero bs="$1"M count=1 status=none | ${read}`;
   await folder.write("call.sh", call);
   const map = "acme map --local --workers 3 --command 'bash call.sh {0}' --reads json -o out";
   await folder.write("job.sh", `${map} --input 260,261,1,900 --on-error continue`);
