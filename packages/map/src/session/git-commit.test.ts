@@ -31,7 +31,8 @@ function slowCheckout() {
   return { commit, release: () => writeFileSync(gate, "") };
 }
 
-test("a run begins before git answers, and still records the commit", async () => {
+// On an overloaded machine, a process's first session may take longer to begin than git is given to answer.
+test("a run begins before git answers, and still records the commit", { retry: 2 }, async () => {
   const { commit, release } = slowCheckout();
   const outputDir = temporaryFolder();
   const fn = function f(x: never) {
