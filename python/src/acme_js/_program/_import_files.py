@@ -173,7 +173,8 @@ def _has_only_gained_bytecode(folder: str, modules: Iterable[str]) -> bool:
     compiled = glob.glob(os.path.join(glob.escape(folder), "__pycache__", "*"))
     if not compiled or sys.dont_write_bytecode:
         return False
-    imported = (_time_of(vars(sys.modules[one]).get("__cached__") or "") for one in modules)
+    specs = (vars(sys.modules[one]).get("__spec__") for one in modules)
+    imported = (_time_of(getattr(one, "cached", None) or "") for one in specs)
     return _time_of(folder) <= min(max(imported), *map(_time_of, compiled))
 
 
