@@ -96,10 +96,13 @@ class Stored(InFolder):
                 self.check(pool.submit(diverge, size).exception(), size)
             error = pool.submit(lambda: {}["k" * 10**7]).exception()
             self.assertEqual((type(error), len(error.args[0])), (KeyError, 10**7))
-        block = joblib.parallel_config("acme", local=True, output_dir="block", progress=False)
-        with block, self.assertRaises(Diverged) as raised:
-            joblib.Parallel(2)(joblib.delayed(diverge)(10**6) for _ in range(3))
-        self.check(raised.exception, 10**6)
+        # With "throw" all three calls end, so two of their exceptions are sure to stay unread.
+        for on_error in "fail-fast", "throw":
+            options = {"output_dir": on_error, "progress": False, "on_error": on_error}
+            block = joblib.parallel_config("acme", local=True, **options)
+            with block, self.assertRaises(Diverged) as raised:
+                joblib.Parallel(2)(joblib.delayed(diverge)(10**6) for _ in range(3))
+            self.check(raised.exception, 10**6)
         sizes = {one: one.stat().st_size for one in Path().rglob("*") if one.is_file()}
         self.assertLess(max(sizes.values()), 10**6, sizes)
 

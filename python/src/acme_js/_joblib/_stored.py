@@ -58,7 +58,8 @@ class StoredRunner:
         pmap.search = describe_search(items)
         with self._folder.noting_refusal():
             pmap.take_step(self._folder)
-        self._ending.callback(remove_unread, pmap.objects_folder)
+        # The folder is known only once the map has been written.
+        self._ending.callback(lambda: remove_unread(pmap.objects_folder))
         self._map = pmap
 
     def deliver(self, on_end: OnEnd, waits: bool) -> None:
