@@ -18,7 +18,7 @@ from acme_dask._scheduler import POLL_INTERVAL_S, Scheduler
 LEAVE_TIMEOUT_S = 5
 """How long to wait for a retired worker to notify its nanny that it is closing."""
 
-_DASKS_SIGNATURE = inspect.signature(distributed.LocalCluster)
+_DASKS_SIGNATURE = inspect.signature(distributed.LocalCluster)  # noqa: TID251
 
 
 # esi-acme recognises a local cluster by the name of its class.

@@ -51,7 +51,7 @@ def parameters_of(request: Request) -> dict[str, object]:
     body = _body(request)
     if not is_plain or any(isinstance(node, ast.Name) and node.id == "locals" for node in body):
         return {"names": names}
-    parameters = inspect.signature(function).parameters.values()
+    parameters = rules.signature_of(function).parameters.values()
     required = [one.name for one in parameters if one.default is one.empty]
     return {"names": names, "keys": {name: _only_keys(body, name) for name in required}}
 

@@ -148,7 +148,7 @@ def signature_of(function: Function, **options: Any) -> inspect.Signature:
         import annotationlib
 
         options["annotation_format"] = annotationlib.Format.STRING
-    return inspect.signature(function, **options)
+    return inspect.signature(function, **options)  # noqa: TID251
 
 
 def named_parameters(function: Function) -> list[inspect.Parameter]:

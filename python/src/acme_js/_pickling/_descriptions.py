@@ -21,6 +21,7 @@ from typing import Any
 import numpy
 
 from _acme.indexing.index import index_of
+from _acme.serving.keywords import signature_of
 
 BRIEF_CHARS = 80
 #: A detailed description shows this many entries of a collection, down to this depth.
@@ -180,7 +181,7 @@ def _function(function: types.FunctionType, depth: int) -> str:
     bound = {variable: cell.cell_contents for variable, cell in cells}
     if name == "<lambda>":
         name = _lambda_source(code) or name
-        parameters = inspect.signature(function).parameters.values()
+        parameters = signature_of(function).parameters.values()
         bound.update({one.name: one.default for one in parameters if one.default is not one.empty})
     # Others can read labels, and a text, or an object with one, may be a key.
     shown = (int, float, complex, numpy.number, types.FunctionType, type(None))

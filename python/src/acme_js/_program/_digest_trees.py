@@ -11,7 +11,6 @@ import argparse
 import collections
 import contextlib
 import contextvars
-import inspect
 import sys
 import threading
 import types
@@ -21,6 +20,7 @@ from typing import Any, NamedTuple
 
 from _acme import module_state
 from _acme.pickling import definitions
+from _acme.serving.keywords import signature_of
 from acme_js._fingerprints._digests import joined
 from acme_js._fingerprints._fingerprint import Fingerprints
 from acme_js._user_code import _bytecode
@@ -150,7 +150,7 @@ class DigestTrees:
         """The settings that a function such as ``get_settings()`` keeps in its cache."""
         with contextlib.suppress(Exception):
             is_there = self._fills_caches or cached.cache_info().currsize == 1
-            if is_there and not inspect.signature(cached).parameters:
+            if is_there and not signature_of(cached).parameters:
                 result, files = cached(), self._found.users_modules.files
                 is_own = type(result).__module__ in files or type(result) in _PLAIN_BASES
                 if type(result) in _DICTS or (is_own and hasattr(result, "__dict__")):

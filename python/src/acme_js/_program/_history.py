@@ -25,6 +25,7 @@ from _acme.indexing.index import index_of
 from _acme.indexing.statements import Condition, Statement
 from _acme.indexing.syntax import IMPORTS, bindings, evaluated_nodes
 from _acme.pickling import definitions
+from _acme.serving.keywords import signature_of
 from acme_js._script import program_texts, text_of
 
 #: How deep calls of the user's functions are followed.
@@ -255,7 +256,7 @@ def _arguments(function: types.FunctionType, call: ast.Call, event: Event) -> di
     if "" in keywords or any(isinstance(one, ast.Starred) for one in call.args):
         return {}
     with contextlib.suppress(TypeError, ValueError):
-        bound = inspect.signature(function, follow_wrapped=False).bind(*args, **keywords)
+        bound = signature_of(function, follow_wrapped=False).bind(*args, **keywords)
         bound.apply_defaults()
         return dict(bound.arguments)
     return {}

@@ -10,7 +10,6 @@ import ast
 import collections
 import functools
 import gc
-import inspect
 import itertools
 import types
 from collections.abc import Iterator
@@ -21,6 +20,7 @@ import numpy
 from _acme.indexing.index import index_of
 from _acme.indexing.syntax import last_name
 from _acme.pickling import definitions
+from _acme.serving.keywords import signature_of
 from acme_js._fingerprints._map_fingerprints import MapFingerprints
 from acme_js._program._stored_state import StoredState
 from acme_js._script import program_texts, text_of
@@ -86,7 +86,7 @@ def _parameters(
         given = {**dict(zip(function.__code__.co_varnames, mapped.args, strict=False))}
         given.update(mapped.keywords)
     if function.__defaults__ or function.__kwdefaults__:
-        parameters = inspect.signature(function, follow_wrapped=False).parameters
+        parameters = signature_of(function, follow_wrapped=False).parameters
         given = {**{name: one.default for name, one in parameters.items()}, **given}
     yield from given.items()
 
