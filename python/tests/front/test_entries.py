@@ -11,6 +11,7 @@ import linecache
 import subprocess
 import sys
 import textwrap
+import unittest
 import warnings
 from pathlib import Path
 from unittest import mock
@@ -157,6 +158,7 @@ class Forms(Study):
             with self.subTest(parser):
                 self.follow(lambda *given, p=parser: self.parsed(*given, p), *LOOKUPS["helper"])
 
+    @unittest.skipIf(sys.version_info < (3, 11), "it has no tomllib")
     def test_toml_with_a_comment(self):
         text = "import tomllib\nwith open('c.toml', 'rb') as f: CFG = tomllib.load(f)\n"
         for toml, calls in (("gain = 2", 2), ("# Note\ngain = 2\ndpi = 1", 0), ("gain = 2.0", 2)):

@@ -6,11 +6,11 @@ import re
 import subprocess
 import sys
 import tempfile
-import unittest
 import zipfile
 from pathlib import Path
 
 from module_state_cases import CASES, FIT, OF_BUSY, USUAL
+from portable import TestCase
 
 HEAD = "import importlib, json, pathlib, sys\nN = int(sys.argv[1])\n"
 TOOLS = """
@@ -27,7 +27,7 @@ def edit(old, new):
     return f"p = pathlib.Path('model.py'); p.write_text(p.read_text().replace{old, new})\n"
 
 
-class Project(unittest.TestCase):
+class Project(TestCase):
     def create(self, files, script, end="report()"):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         for name, text in {**files, "study.py": f"{HEAD}{script}\n{TOOLS}{end}\n"}.items():

@@ -70,10 +70,6 @@ class WithLibrary(InFolder):
         self.enterContext(mock.patch.object(sys, "path", ["", str(folder), *sys.path]))
         self.enterContext(mock.patch.dict(os.environ, PYTHONDONTWRITEBYTECODE="1"))
 
-    def enterContext(self, manager):  # noqa: N802
-        self.addCleanup(manager.__exit__, None, None, None)
-        return manager.__enter__()
-
 
 class Reuse(WithLibrary):
     def test_the_next_map_keeps_libraries_and_gets_everything_else_anew(self):

@@ -10,11 +10,11 @@ import pathlib
 import sys
 import threading
 import types
-import unittest
 
 import cloudpickle
 import numpy as np
 import pandas as pd
+from portable import TestCase
 from test_maps import setUpModule  # noqa: F401
 
 from acme_js import AcmeError, MapError, ParallelMap
@@ -28,7 +28,7 @@ def write(path, text):
     importlib.invalidate_caches()
 
 
-class InNotebook(unittest.TestCase):
+class InNotebook(TestCase):
     """Gives each test a ``__main__`` and a folder of its own."""
 
     def setUp(self):

@@ -13,11 +13,11 @@ import subprocess
 import sys
 import tempfile
 import time
-import unittest
 from unittest import mock
 
 import cloudpickle
 import numpy as np
+from portable import TestCase
 
 import acme_js
 from acme_js import ParallelMap
@@ -69,7 +69,7 @@ def worker(_):
     return os.getppid()
 
 
-class InFolder(unittest.TestCase):
+class InFolder(TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
