@@ -113,7 +113,7 @@ class Quick(unittest.TestCase):
             "def draw(x):\n    import late\n"
             "    return random.random(), rng.random(), np.random.rand()"
         )
-        draw = module_with("early", text).draw
+        draw = module_with("early_seeder", text).draw
         self.assert_distinct(mapped(draw, [0, 0], calls_per_process=1) + mapped(draw, [0, 0]))
 
 
