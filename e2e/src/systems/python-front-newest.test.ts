@@ -6,6 +6,6 @@ import { allFrontTests, expectFrontTestsOn } from "./python-front.js";
 
 const release = `3.${newestMinorVersion()}`;
 
-it(`all Python map tests pass on Python ${release}`, { timeout: 7_200_000 }, () =>
+it(`the short and long Python map tests pass on Python ${release}`, { timeout: 7_200_000 }, () =>
   expectFrontTestsOn(release, allFrontTests()),
 );
