@@ -183,11 +183,15 @@ class SameCode(WithLibrary):
             def write():
                 Path(kind).write_text("done")
 
+            def write_at_exit():
+                threading.main_thread().join()
+                write()
+
             if kind == "file":
                 a_library.file = open(kind, "w")
                 a_library.file.write("done")
             elif kind == "thread":
-                threading.Timer(0.5, write).start()
+                threading.Thread(target=write_at_exit).start()
             elif kind == "handler":
                 atexit.register(write)
             elif kind == "child":
